@@ -1,10 +1,8 @@
-import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
-import { repositoryFiles } from '../testing/repository-files.js'
+import { EditedCopy } from './edited-copy.js'
 import { PAST_FAULTS } from './past-faults.js'
 
 /**
@@ -27,11 +25,8 @@ if (names.some((name) => !known.includes(name))) {
 }
 const faults = PAST_FAULTS.filter(({ name }) => names.length === 0 || names.includes(name))
 
-const copy = mkdtempSync(join(tmpdir(), 'past-faults-'))
-process.on('exit', () => rmSync(copy, { recursive: true, force: true }))
-// Ctrl-C also ends the program that is running, and `node` below then exits in order.
-process.on('SIGINT', () => {})
-copyCheckout()
+const copy = new EditedCopy()
+const node = (...args) => copy.run(process.execPath, ...args)
 requirePassingTests()
 const rows = faults.map((fault) => {
   const { suite, result, why } = tryFault(fault)
@@ -43,13 +38,6 @@ const failed = rows.filter(({ result }) => result !== 'caught').map(({ fault }) 
 console.log(failed.length > 0 ? `Not caught as required: ${failed.join(', ')}` : `Caught: ${rows.length} faults`)
 process.exitCode = failed.length > 0 ? 1 : 0
 
-/** `cp -a` keeps the relative links to the packages in node_modules, and the times by which a build is up to date. */
-function copyCheckout() {
-  const entries = new Set([...repositoryFiles(ROOT).map((file) => file.split('/')[0]), 'node_modules', 'dist'])
-  const present = [...entries].filter((entry) => existsSync(join(ROOT, entry)))
-  execFileSync('cp', ['-a', ...present, copy], { cwd: ROOT })
-}
-
 /** A test that fails anyway would seem to catch its fault. */
 function requirePassingTests() {
   const { status, output } = runTests(faults)
@@ -60,18 +48,9 @@ function requirePassingTests() {
 
 /** @param {import('./past-faults.js').PastFault} fault */
 function tryFault(fault) {
-  const edits = [fault.edit, ...(fault.also ?? [])]
-  const sources = new Map(edits.map(([file]) => [file, readFileSync(join(copy, file), 'utf8')]))
-  const edited = new Map(sources)
-  for (const [file, text, replacement] of edits) {
-    const parts = edited.get(file).split(text)
-    if (parts.length !== 2) return { suite: '', result: 'not run', why: `${file} must have this text once: ${text}` }
-    edited.set(file, parts.join(replacement))
-  }
-  for (const [file, source] of edited) writeFileSync(join(copy, file), source)
-  const { output, tests } = runTests([fault])
-  for (const [file, source] of sources) writeFileSync(join(copy, file), source)
-
+  const run = copy.withFault(fault, () => runTests([fault]))
+  if (typeof run === 'string') return { suite: '', result: 'not run', why: run }
+  const { output, tests } = run
   const [, suite = ''] = /^ ?(?:PASS|FAIL) +(\S+)/m.exec(output) ?? []
   const [message] = tests.flatMap(({ failureMessages }) => failureMessages)
   if (tests.length === 0 || message?.includes('older than the sources'))
@@ -91,19 +70,17 @@ function runTests(selected) {
   const files = selected.map(({ test }) => test[0])
   const build = files.some((file) => NEEDS_BUILD.test(file)) ? node('scripts/prepare.js') : null
   if (build !== null && build.status !== 0) return { ...build, tests: [] }
-  const report = join(copy, 'report.json')
+  const report = join(copy.folder, 'report.json')
   writeFileSync(report, '{ "testResults": [] }')
   const pattern = selected.map(({ test }) => test[1]).join('|')
-  const flags = ['-i', '--forceExit', '--json', `--outputFile=${report}`, `--cacheDirectory=${join(copy, '.cache')}`]
+  const flags = [
+    '-i',
+    '--forceExit',
+    '--json',
+    `--outputFile=${report}`,
+    `--cacheDirectory=${join(copy.folder, '.cache')}`,
+  ]
   const run = node('node_modules/jest/bin/jest.js', ...flags, '-t', pattern, '--runTestsByPath', ...files)
   const tests = JSON.parse(readFileSync(report, 'utf8')).testResults.flatMap((file) => file.assertionResults)
   return { ...run, tests: tests.filter(({ status }) => status !== 'pending') }
-}
-
-/** @param {string[]} args */
-function node(...args) {
-  const options = { cwd: copy, stdio: ['ignore', 'pipe', 'pipe'], encoding: 'utf8', maxBuffer: 2 ** 28 }
-  const { status, signal, stdout, stderr } = spawnSync(process.execPath, args, options)
-  if (signal === 'SIGINT' || status === 130) process.exit(130)
-  return { status, output: stripVTControlCharacters(stdout + stderr) }
 }

@@ -1,7 +1,7 @@
+import { readmission } from '../../../../testing/synod/roll-law.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { birthOf, emptyDurableState, LegislatorCore, nameOf } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
-import { readmission } from '../support/roll-law.js'
 import { presidedOver } from '../support/scenarios.js'
 
 /**

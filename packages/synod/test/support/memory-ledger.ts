@@ -6,6 +6,7 @@ import {
   type DurableState,
   emptyDurableState,
   heldToOf,
+  holdsDecree,
   type LedgerRecord,
   replacesEntry,
 } from '../../src/index.js'
@@ -18,9 +19,26 @@ export interface Opened {
   readonly held: readonly Decree[]
 }
 
+/** The result of reading the first `records` durable records. */
+interface Contents {
+  readonly state: DurableState
+  /** The latest decree that was written for each number, whether it has passed or not. */
+  readonly decrees: Map<number, Decree>
+  /** The decrees up to here are only in the snapshot. */
+  cutTo: number
+  records: number
+  changes: number
+}
+
+/** Damage or a snapshot, which came when `at` records were durable. */
+interface Change {
+  readonly at: number
+  readonly apply: (contents: Contents) => void
+}
+
 /**
- * A ledger in memory. It forgets what was not synced, can be replaced by an older copy, and gets a new birth when
- * it is in doubt.
+ * A ledger in memory. It forgets what was not synced, can be damaged, cut at a snapshot or replaced by an older copy,
+ * and gets a new birth when it is in doubt.
  */
 export class MemoryLedger {
   birth: Birth
@@ -36,8 +54,8 @@ export class MemoryLedger {
   private rememberedBefore = 0
   /** How many records were durable after each batch. */
   private batches: number[] = []
-  /** Decrees that were lost to damage, and how many records were durable then. */
-  private damage: { readonly holes: DurableState['holes']; readonly at: number } | null = null
+  private changes: Change[] = []
+  private contents = emptyContents()
   /** Its pages cannot be read. */
   isUnreadable = false
 
@@ -64,12 +82,11 @@ export class MemoryLedger {
     this.position += records.length
   }
 
-  /** @returns the records that became durable */
-  sync(): LedgerRecord[] {
-    const synced = this.unsynced
-    this.unsynced = []
+  /** Makes the oldest `count` unsynced records durable, as one batch, and returns them. */
+  sync(count = this.unsynced.length): LedgerRecord[] {
+    const synced = this.unsynced.splice(0, count)
     this.durable.push(...synced)
-    this.synced = this.position
+    this.synced += synced.length
     this.batches.push(this.durable.length)
     this.remembered = Math.max(this.remembered, this.batch)
     return synced
@@ -79,16 +96,62 @@ export class MemoryLedger {
   putBack(batch: number): void {
     this.batches = this.batches.slice(0, batch)
     this.durable = this.durable.slice(0, this.batches[batch - 1] ?? 0)
+    this.changes = this.changes.filter(({ at }) => at <= this.durable.length)
+    this.contents = emptyContents()
   }
 
   /** Loses these passed decrees to damage. Everything else that it held is restated in a page header. */
   lose(...holes: DurableState['holes']): void {
-    this.damage = { holes, at: this.durable.length }
+    this.change(({ state }) => {
+      state.holes = [...holes]
+    })
+  }
+
+  /**
+   * Stores a snapshot after these decrees, and drops them from the pages. If the ledger lacks some of them, it skips
+   * ahead and drops its votes for those numbers too, as `goOnFrom` in the package `ledger` does.
+   */
+  takeSnapshot(passed: readonly Decree[]): void {
+    const snapshot = [...passed]
+    const number = snapshot.length
+    this.change((contents) => {
+      const { state, decrees } = contents
+      for (const [i, decree] of snapshot.entries()) decrees.set(i + 1, decree)
+      contents.cutTo = Math.max(contents.cutTo, number)
+      state.holes = state.holes.flatMap(({ from, to }) => (to > number ? { from: Math.max(from, number + 1), to } : []))
+      state.writtenTo = Math.max(state.writtenTo, number)
+      state.entries.delete(1, number)
+      applyRecord(state, { type: 'PassedTo', number })
+    })
+  }
+
+  private change(apply: Change['apply']): void {
+    this.changes.push({ at: this.durable.length, apply })
+  }
+
+  /** What a restart would find. */
+  get state(): Readonly<DurableState> {
+    return this.read().state
+  }
+
+  /** The decrees that its snapshot replaces, from 1. */
+  get snapshot(): readonly Decree[] {
+    return this.decreesUpTo(this.read().cutTo)
+  }
+
+  /** The passed decrees that its pages hold in a row after this number, and at most so many. */
+  page(after: number, atMost: number): Decree[] {
+    const { state, cutTo } = this.read()
+    const page: Decree[] = []
+    if (after < cutTo) return page
+    for (let number = after + 1; page.length < atMost && holdsDecree(state, number); number++)
+      page.push(this.decree(number))
+    return page
   }
 
   /** The passed decrees that it can give to its own priest, from 1. */
   get held(): readonly Decree[] {
-    return this.isUnreadable ? [] : this.read().held
+    return this.isUnreadable ? [] : this.decreesUpTo(heldToOf(this.state))
   }
 
   /** Everything is lost, and a new ledger takes its place. */
@@ -101,7 +164,8 @@ export class MemoryLedger {
     this.birth = birthOf((BigInt(`0x${this.birth}`) + 0x100n).toString(16).padStart(16, '0'))
     this.durable = []
     this.batches = []
-    this.damage = null
+    this.changes = []
+    this.contents = emptyContents()
     this.remembered = 0
   }
 
@@ -113,31 +177,47 @@ export class MemoryLedger {
     const doubt = this.durable.find((record) => record.type === 'Doubted')
     if (doubt !== undefined) this.renew()
     this.rememberedBefore = this.remembered
-    const { durableState, held } = this.read()
-    return { birth: this.birth, durableState: { ...durableState, doubted: doubt?.why ?? null }, held }
+    const { state } = this
+    const durableState = { ...state, holes: [...state.holes], doubted: doubt?.why ?? null }
+    return { birth: this.birth, durableState, held: this.decreesUpTo(heldToOf(state)) }
   }
 
-  private read(): { durableState: DurableState; held: Decree[] } {
-    const durableState = emptyDurableState()
-    const pages = new Map<number, Decree>()
-    const { damage } = this
-    for (const [i, record] of this.durable.entries()) {
-      if (i === damage?.at) durableState.holes = [...damage.holes]
-      if (record.type === 'Voted' || record.type === 'Learnt') {
-        const ballot = record.type === 'Voted' ? record.ballot : null
-        for (const [i, decree] of record.decrees.entries()) {
-          if (replacesEntry(durableState, record.from + i, ballot)) pages.set(record.from + i, decree)
-        }
-      }
-      applyRecord(durableState, record)
-    }
-    if (damage?.at === this.durable.length) durableState.holes = [...damage.holes]
-    const held: Decree[] = []
-    for (let number = 1; number <= heldToOf(durableState); number++) {
-      const decree = pages.get(number)
-      if (decree === undefined) throw new Error(`the ledger says that it holds ${number}, and does not`)
-      held.push(decree)
-    }
-    return { durableState, held }
+  private decreesUpTo(last: number): Decree[] {
+    return Array.from({ length: last }, (_, i) => this.decree(i + 1))
   }
+
+  private decree(number: number): Decree {
+    const decree = this.contents.decrees.get(number)
+    if (decree === undefined) throw new Error(`the ledger says that it holds ${number}, and does not`)
+    return decree
+  }
+
+  /** Reads the records and changes that have come since the last call, in their order. */
+  private read(): Contents {
+    const { contents } = this
+    for (;;) {
+      const change = this.changes[contents.changes]
+      const record = this.durable[contents.records]
+      if (change?.at === contents.records) {
+        change.apply(contents)
+        contents.changes += 1
+      } else if (record !== undefined) {
+        readRecord(contents, record)
+        contents.records += 1
+      } else return contents
+    }
+  }
+}
+
+function emptyContents(): Contents {
+  return { state: emptyDurableState(), decrees: new Map(), cutTo: 0, records: 0, changes: 0 }
+}
+
+function readRecord({ state, decrees }: Contents, record: LedgerRecord): void {
+  if (record.type === 'Voted' || record.type === 'Learnt') {
+    const ballot = record.type === 'Voted' ? record.ballot : null
+    for (const [i, decree] of record.decrees.entries())
+      if (replacesEntry(state, record.from + i, ballot)) decrees.set(record.from + i, decree)
+  }
+  applyRecord(state, record)
 }

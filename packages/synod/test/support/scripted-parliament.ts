@@ -1,9 +1,9 @@
+import { RollLaw, raise, readmission } from '../../../../testing/synod/roll-law.js'
 import { decreeOf, Transcript } from '../../../../testing/synod/transcript.js'
 import {
   type Bounds,
   ballotText,
   birthOf,
-  type Decree,
   decreeText,
   type Effects,
   type Event,
@@ -15,7 +15,6 @@ import {
   type Name,
   NOTHING_IN_TRANSIT,
   nameOf,
-  type RollChange,
   runText,
   type Seat,
   sameDecree,
@@ -24,7 +23,6 @@ import {
   type Transit,
 } from '../../src/index.js'
 import { MemoryLedger } from './memory-ledger.js'
-import { levelAfter, raise, readmission, rollChanges } from './roll-law.js'
 import { Watcher } from './watcher.js'
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
@@ -40,8 +38,8 @@ interface Priest {
   present: boolean
   /** Messages and pages to send once the ledger is durable up to a position. */
   held: { readonly position: number; readonly act: () => void }[]
-  /** The passed decrees, from 1, which its ledger gives in pages and its law has carried out. */
-  law: Decree[]
+  /** Has the passed decrees, which its ledger gives in pages. The core hears of them by {@link ScriptedParliament.apply}. */
+  law: RollLaw
   /** Tags of petitions that were proposed, by number. Each is answered when the law carries out that number. */
   readonly waiting: Map<number, number>
   /** The highest feature level that its program supports. */
@@ -280,9 +278,9 @@ export class ScriptedParliament {
   /** The law of this priest carries out all that has passed. */
   apply(name: string): void {
     const { law } = this.priest(name)
-    const upTo = law.length
+    const upTo = law.decrees.length
     if (this.options.slowLaw === true) this.transcript.tell(() => `the law of ${name} reaches ${upTo}`)
-    this.step(name, { type: 'Applied', upTo, rolls: this.rollsBy(law), level: levelAfter(law) })
+    this.step(name, { type: 'Applied', upTo, rolls: law.rolls.slice(1), level: law.level })
   }
 
   // What can be looked at.
@@ -297,25 +295,16 @@ export class ScriptedParliament {
 
   /** The decrees that this priest's law has carried out. */
   law(name: string): string[] {
-    return this.priest(name).law.map(decreeText)
+    return this.priest(name).law.decrees.map(decreeText)
   }
 
   /** The feature level that its law has reached. */
   level(name: string): number {
-    return levelAfter(this.priest(name).law)
-  }
-
-  /** The highest feature level that its program supports. */
-  latestLevel(name: string): number {
-    return this.priest(name).latestLevel
+    return this.priest(name).law.level
   }
 
   presidents(): Name[] {
     return this.names.filter((name) => this.isPresent(name) && this.core(name).presides)
-  }
-
-  private rollsBy(law: readonly Decree[]): RollChange[] {
-    return rollChanges(law, this.roll, this.alpha)
   }
 
   // What the loop of a priest does.
@@ -386,7 +375,7 @@ export class ScriptedParliament {
 
   private give(priest: Priest, to: Name, after: number): void {
     // Behind lost decrees the ledger holds more than the law has carried out.
-    const held = to === priest.me.name ? priest.ledger.held : priest.law
+    const held = to === priest.me.name ? priest.ledger.held : priest.law.decrees
     const decrees = held.slice(after, after + PAGE_DECREES)
     const run = { from: after + 1, decrees }
     this.transcript.tell(() => `  ${priest.me.name} gives ${to} from its ledger: ${runText(run)}`)
@@ -395,8 +384,8 @@ export class ScriptedParliament {
 
   private passed({ me, law }: Priest, passed: Effects['passed']): void {
     for (const { number, decree } of passed) {
-      if (number !== law.length + 1) throw new Error(`${me.name} was given ${number} to apply out of order`)
-      law.push(decree)
+      if (number !== law.decrees.length + 1) throw new Error(`${me.name} was given ${number} to apply out of order`)
+      law.apply([decree])
       this.watcher.tookAsPassed(me, number, decree)
     }
     if (passed.length > 0 && this.options.slowLaw !== true) this.apply(me.name)
@@ -407,6 +396,8 @@ export class ScriptedParliament {
     const me = { name, incarnation: 1, birth }
     if (!ledger.isBehind) this.watcher.cameBack(me, durableState)
     for (const [i, decree] of held.entries()) this.watcher.tookAsPassed(me, i + 1, decree)
+    const law = new RollLaw(this.roll, this.alpha)
+    const rolls = law.apply(held)
     const core = new LegislatorCore({
       me,
       transitOf: (peer) => ({ ...NOTHING_IN_TRANSIT, ...this.transit(name, peer) }),
@@ -420,15 +411,15 @@ export class ScriptedParliament {
       durableState,
       batch: ledger.batch,
       lawAt: held.length,
-      rolls: this.rollsBy(held),
+      rolls,
       encodeReadmission: readmission,
-      featureLevel: { now: levelAfter(held), latest, encodeRaise: raise },
+      featureLevel: { now: law.level, latest, encodeRaise: raise },
       now: this.now,
       timing: this.timing,
       isLastResort: this.options.lastResorts?.includes(name) === true,
       ...(this.options.bounds === undefined ? {} : { bounds: this.options.bounds }),
     })
-    return { me, core, law: [...held] }
+    return { me, core, law }
   }
 
   private priest(name: string): Priest {

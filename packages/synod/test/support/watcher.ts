@@ -1,3 +1,4 @@
+import { RollLaw } from '../../../../testing/synod/roll-law.js'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -14,14 +15,12 @@ import {
   type Legislator,
   legislatorText,
   type Message,
-  type RollChange,
   type Seat,
   sameBallot,
   sameDecree,
   sameLegislator,
   type VoteRun,
 } from '../../src/index.js'
-import { isReadmission, rollChanges } from './roll-law.js'
 
 const key = (who: Identity): string => `${who.name}@${who.birth}`
 
@@ -34,9 +33,8 @@ export class Watcher {
   readonly passed = new Map<number, Decree>()
   private readonly founding: readonly Seat[]
   private readonly alpha: number
-  /** The passed decrees from 1 up to the first gap, and the changes of the roll in them. */
-  private readonly unbroken: Decree[] = []
-  private changes: RollChange[] = []
+  /** Has applied the passed decrees up to the first gap. */
+  private readonly law: RollLaw
   /** The ballots of each number, and what else the invariant needs. */
   private readonly chronicle: Chronicle
   /** The last quorum that the author's ledger notes for each ballot. */
@@ -48,6 +46,7 @@ export class Watcher {
   constructor(founding: readonly Seat[], alpha: number) {
     this.founding = founding
     this.alpha = alpha
+    this.law = new RollLaw(founding, alpha)
     this.chronicle = new Chronicle({
       seatOf: (number, member) => this.seatOf(number, member),
       isMajority: (number, keys) => this.isMajority(number, keys),
@@ -58,14 +57,14 @@ export class Watcher {
 
   /** The roll for this number. */
   rollOf(number: number): readonly Seat[] {
+    const { law } = this
     for (;;) {
-      const next = this.passed.get(this.unbroken.length + 1)
+      const next = this.passed.get(law.decrees.length + 1)
       if (next === undefined) break
-      this.unbroken.push(next)
-      this.changes = isReadmission(next) ? rollChanges(this.unbroken, this.founding, this.alpha) : this.changes
+      law.apply([next])
     }
-    if (this.unbroken.length < number - this.alpha) fail(`nobody can know yet who decides on ${number}`)
-    return this.changes.findLast(({ from }) => from <= number)?.seats ?? this.founding
+    if (law.decrees.length < number - this.alpha) fail(`nobody can know yet who decides on ${number}`)
+    return law.rolls.findLast(({ from }) => from <= number)?.seats ?? this.founding
   }
 
   private isMajority(number: number, keys: ReadonlySet<string>): boolean {
@@ -140,12 +139,6 @@ export class Watcher {
       const [broken] = brokenInvariants(this.chronicle.asOf(number))
       if (broken !== undefined) fail(`${broken.invariant} for ${number}: ${broken.text}`)
     }
-  }
-
-  /** Every decree that was proposed as a number above this one. */
-  proposedAbove(number: number): Decree[] {
-    const above = this.chronicle.numbers.filter((other) => other > number)
-    return above.flatMap((other) => this.chronicle.ballotsOf(other).map(({ decree }) => decree))
   }
 
   /** The ballots of this number, as `1:alpha x by alpha beta, voted: alpha`. */

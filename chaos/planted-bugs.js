@@ -1,0 +1,79 @@
+/**
+ * Bugs that remove one guard of the core each. `./scripts/test-system planted-bugs` shows how fast the search finds
+ * them. The search itself must know nothing of this list.
+ *
+ * @typedef {Pick<import('./past-faults.js').PastFault, 'name' | 'edit' | 'also'>} PlantedBug
+ */
+
+const SYNOD = 'packages/synod/src'
+const LOG = `${SYNOD}/decrees/decree-log.ts`
+const PRESIDENT = `${SYNOD}/president/president.ts`
+const B3 = `${SYNOD}/president/b3-and-gaps.ts`
+
+/** @type {readonly PlantedBug[]} */
+export const PLANTED_BUGS = [
+  // A commit index marks votes as passed without telling the priest's own ballot. This one was real, up to 0.13.0.
+  { name: 'untold-ballot', edit: [LOG, 'this.onLearnt(value.decree, first, last)', ''] },
+  // A commit index also covers the votes of other ballots.
+  { name: 'success-of-any-ballot', edit: [LOG, '!sameBallot(value.ballot, ballot)', 'value.ballot === null'] },
+  // A commit index that has come before a vote covers that vote in any ballot.
+  { name: 'early-success-of-any-ballot', edit: [LOG, ' && sameBallot(this.announced.ballot, ballot)', ''] },
+  // A president stays although another decree has passed than it had proposed.
+  {
+    name: 'stays-after-other-decree',
+    edit: [PRESIDENT, "return this.resign('another decree passed than it had proposed')", '{}'],
+  },
+  // A president stays although a number has passed that it has not used yet.
+  {
+    name: 'stays-after-unused-number',
+    edit: [PRESIDENT, "inHand.status === 'presiding' && to >= inHand.nextNumber", 'false'],
+  },
+  // A candidate keeps the petitions of its earlier ballot after their numbers have passed.
+  { name: 'keeps-lost-petitions', edit: [PRESIDENT, 'inHand.inheritedPetitions.takeAll(decree, from, to)', ''] },
+  // A president keeps the petitions of its earlier ballot that it has not proposed again.
+  {
+    name: 'keeps-old-petitions',
+    edit: [PRESIDENT, 'expectAnswers()\n    inHand.inheritedPetitions.abandonAll()', 'expectAnswers()'],
+  },
+  // A president counts the votes of its earlier ballots.
+  {
+    name: 'votes-of-any-ballot',
+    edit: [
+      PRESIDENT,
+      ' || !sameBallot(message.ballot, inHand.ballot)) return\n    const { inFlight }',
+      ') return\n    const { inFlight }',
+    ],
+  },
+  // A president confirms reads before it has all decrees of lower ballots.
+  {
+    name: 'early-reads',
+    edit: [PRESIDENT, 'return hasAllOfLowerBallots(inHand, this.context.rolls, this.log.passedTo)', 'return true'],
+  },
+  // The heartbeats of a new ballot confirm reads as of the ballot before.
+  {
+    name: 'rounds-of-old-ballot',
+    edit: [`${SYNOD}/president/linearizable-inquiries.ts`, '!sameBallot(round.ballot, ballot)', 'false'],
+  },
+  // A president counts the answers to the heartbeats of its earlier ballots.
+  {
+    name: 'beat-answers-of-any-ballot',
+    edit: [`${SYNOD}/election/heartbeats.ts`, ' || !sameBallot(message.ballot, inHand.ballot)', ''],
+  },
+  // A LastVote counts for the numbers that it reports as passed, although it has no votes for them.
+  {
+    name: 'covers-passed-numbers',
+    edit: [B3, 'number > page.passedTo && isIn(number, page))', 'isIn(number, page))'],
+  },
+  // B3 takes the first vote that was reported, and not the highest.
+  { name: 'b3-takes-any-vote', edit: [B3, ' || compareBallots(vote.ballot, latest.ballot) > 0', ''] },
+  // A vote does not raise the promise that a restart finds.
+  {
+    name: 'vote-without-promise',
+    edit: [`${SYNOD}/decrees/durable-state.ts`, 'raisePromise(state, record.ballot)\n      addEntries(', 'addEntries('],
+  },
+  // A LastVote is sent before its promise is synced.
+  {
+    name: 'unsynced-promise',
+    edit: [`${SYNOD}/voter.ts`, 'this.context.sendAfterSync(from.name, page)', 'this.context.send(from.name, page)'],
+  },
+]

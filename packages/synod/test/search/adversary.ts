@@ -1,0 +1,141 @@
+import type { Chance } from './chance.js'
+import { Disturbances } from './disturbances.js'
+import type { Priest } from './priest.js'
+import type { Run } from './run.js'
+
+/**
+ * Something that the adversary can hold up: one direction of a link, or a priest's disk, law or clock. No work waits in
+ * a clock, since ticks come as disturbances.
+ */
+interface Channel {
+  readonly kind: 'deliver' | 'hear itself' | 'sync' | 'apply' | 'tick'
+  readonly priest: Priest
+  /** The sender, for a link. */
+  readonly peer: Priest
+  /** How much work waits in it. */
+  readonly waiting: () => number
+  isHeld: boolean
+}
+
+/**
+ * Chooses the acts of a run. It holds some channels, serves the others in random order, and adds disturbances. Now and
+ * then it chooses anew what to hold, above all around a priest whose ballot has just begun, won, ended or been refused.
+ * So work piles up, and arrives in a burst when it is out of date.
+ *
+ * It knows nothing of any particular bug. Each run draws its own probabilities.
+ */
+export class Adversary {
+  private readonly run: Run
+  private readonly chance: Chance
+  private readonly disturbances: Disturbances
+  private readonly channels: Channel[] = []
+  /** The probabilities of changing what is held: in any step, and when a ballot has changed. */
+  private readonly changeShare: number
+  private readonly strikeShare: number
+  /** The probability of a disturbance although work is waiting. */
+  private readonly hurryShare: number
+  /** The probability of serving the same channel again. */
+  private readonly burstShare: number
+  /** The probability that a disk, a law or a single link is held. */
+  private readonly heldShare: number
+  /** The probability that a link has lost its messages when it is released, as after a broken connection. */
+  private readonly lostShare: number
+  private readonly changes: readonly { readonly weight: number; readonly make: (priest: Priest) => void }[]
+
+  constructor(run: Run, chance: Chance) {
+    this.run = run
+    this.chance = chance
+    this.disturbances = new Disturbances(run, chance)
+    for (const priest of run.world.priests) this.addChannelsOf(priest)
+    this.changeShare = chance.logBetween(0.01, 0.15)
+    this.strikeShare = chance.logBetween(0.2, 1)
+    this.hurryShare = chance.logBetween(0.02, 0.3)
+    this.burstShare = chance.pick([0, 0.7, 0.95])
+    this.heldShare = chance.logBetween(0.1, 0.5)
+    this.lostShare = chance.pick([0, 0.3, 0.7])
+    this.changes = [
+      { weight: 1, make: () => this.hold(chance.pick(this.channels), chance.happens(this.heldShare)) },
+      { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, chance.happens(0.6) ? 1 : 0) },
+      { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, 0.5) },
+      { weight: chance.logBetween(0.1, 1), make: () => this.releaseAll() },
+    ]
+  }
+
+  private addChannelsOf(priest: Priest): void {
+    const { world } = this.run
+    const add = (kind: Channel['kind'], peer: Priest, waiting: () => number) =>
+      this.channels.push({ kind, priest, peer, waiting, isHeld: false })
+    for (const peer of world.priests) {
+      const { letters } = world.link(peer, priest)
+      add(peer === priest ? 'hear itself' : 'deliver', peer, () => letters.length)
+    }
+    add('sync', priest, () => priest.syncing?.records ?? 0)
+    add('apply', priest, () => priest.unapplied.length)
+    add('tick', priest, () => 0)
+  }
+
+  play(steps: number): void {
+    const { run, chance } = this
+    const { world } = run
+    if (run.acts.length > 0) this.takeOver()
+    let last: Channel | null = null
+    for (let step = 0; step < steps; step++) {
+      if (world.stirred !== null && chance.happens(this.strikeShare)) this.change(world.stirred)
+      world.stirred = null
+      if (chance.happens(this.changeShare)) this.change(chance.pick(world.priests))
+      const channel: Channel | null =
+        last !== null && isReady(last) && chance.happens(this.burstShare) ? last : this.next()
+      if (channel === null) this.disturbances.disturb(this.hasStoppedClock)
+      else
+        run.act(channel.kind, channel.priest.index, channel.peer.index, channel.kind === 'apply' ? chance.below(2) : 0)
+      last = channel ?? last
+    }
+  }
+
+  /** The channel to serve, or null for a disturbance. */
+  private next(): Channel | null {
+    if (this.chance.happens(this.hurryShare)) return null
+    const ready = this.channels.filter(isReady)
+    return ready.length === 0 ? null : this.chance.pick(ready)
+  }
+
+  private readonly hasStoppedClock = (priest: Priest): boolean =>
+    this.channels.some((channel) => channel.isHeld && channel.kind === 'tick' && channel.priest === priest)
+
+  /** A run that goes on from an earlier one begins in the midst of stalls. Long queues show what was held. */
+  private takeOver(): void {
+    const { chance } = this
+    for (const channel of this.channels) {
+      channel.isHeld = channel.kind === 'deliver' && channel.waiting() > 2
+      if (chance.happens(0.5)) this.hold(channel, false)
+    }
+    for (let left = chance.below(3); left > 0; left--) this.change(chance.pick(this.run.world.priests))
+  }
+
+  private change(priest: Priest): void {
+    this.chance.weighted(this.changes).make(priest)
+  }
+
+  /** Draws anew what is held of this priest. Each of its links is held with the probability `linkShare`. */
+  private holdAround(priest: Priest, linkShare: number): void {
+    for (const channel of this.channels) {
+      const { kind } = channel
+      if (kind === 'hear itself' || (channel.priest !== priest && channel.peer !== priest)) continue
+      const share = kind === 'deliver' ? linkShare : kind === 'tick' ? 0.5 : this.heldShare
+      this.hold(channel, this.chance.happens(share))
+    }
+  }
+
+  private releaseAll(): void {
+    for (const channel of this.channels) this.hold(channel, false)
+  }
+
+  private hold(channel: Channel, isHeld: boolean): void {
+    const isReleasedLink = channel.kind === 'deliver' && channel.isHeld && !isHeld
+    if (isReleasedLink && channel.waiting() > 0 && this.chance.happens(this.lostShare))
+      this.run.act('lose', channel.priest.index, channel.peer.index)
+    channel.isHeld = isHeld
+  }
+}
+
+const isReady = ({ isHeld, priest, waiting }: Channel): boolean => !isHeld && priest.isRunning && waiting() > 0

@@ -1,0 +1,182 @@
+import {
+  type Ballot,
+  type Birth,
+  ballotText,
+  compareBallots,
+  type Decree,
+  decreeText,
+  type Effects,
+  type LegislatorCore,
+  type Petition,
+  type Tag,
+} from '../../src/index.js'
+import type { Watcher } from '../support/watcher.js'
+
+/** The state of the parliament when a read reached its first priest. */
+export interface Moment {
+  /** The highest decree that any priest had known as passed. */
+  readonly passedTo: number
+  /** The durable promise of each ledger. */
+  readonly promises: ReadonlyMap<Birth, Ballot | null>
+}
+
+interface OpenPetition {
+  readonly core: LegislatorCore
+  readonly decree: Decree
+  /** The feature level for which it was made; null if the priest's program supports no higher one. */
+  readonly level: number | null
+  /** The highest decree that any priest had known as passed when it came. */
+  readonly passedTo: number
+  /** The ballot in which the priest took it. */
+  readonly ballot: Ballot | null
+  /** The number as which it was proposed. */
+  number: number | null
+}
+
+interface OpenInquiry {
+  readonly core: LegislatorCore
+  readonly asked: Moment
+}
+
+/**
+ * Checks what citizens rely on, and throws if it does not hold. The {@link Watcher} checks the rest: agreement, and that
+ * passed decrees and sent promises are durable.
+ */
+export class Guarantees {
+  private readonly watcher: Watcher
+  /** The requests that have not ended yet. */
+  private readonly petitions = new Map<Tag, OpenPetition>()
+  private readonly inquiries = new Map<Tag, OpenInquiry>()
+  /** The decrees of all petitions: the number as which each has passed, `refused`, or null while that is open. */
+  private readonly fates = new Map<Decree, number | 'refused' | null>()
+  private passedTo = 0
+  lastTag = 0
+  /** The number as which each answered petition has passed, and the number as of which each inquiry is answered. */
+  readonly answered = new Map<Tag, number>()
+
+  constructor(watcher: Watcher) {
+    this.watcher = watcher
+  }
+
+  // Requests.
+
+  /** Returns a new petition for this core. Its decree is `p` and its tag, unless one is given that others may have too. */
+  petition(core: LegislatorCore, level: number | null, shared?: Decree): Petition {
+    const tag = ++this.lastTag
+    const decree = shared ?? numbered(tag)
+    this.petitions.set(tag, { core, decree, level, passedTo: this.passedTo, ballot: core.lastTried, number: null })
+    if (shared === undefined) this.fates.set(decree, null)
+    return { tag, decree, isAnonymous: shared !== undefined }
+  }
+
+  inquiry(core: LegislatorCore, asked: Moment): Tag {
+    this.inquiries.set(++this.lastTag, { core, asked })
+    return this.lastTag
+  }
+
+  momentOf(cores: readonly LegislatorCore[]): Moment {
+    return { passedTo: this.passedTo, promises: new Map(cores.map((core) => [core.me.birth, core.syncedNextBal])) }
+  }
+
+  /** The tags of the requests that have been neither answered nor failed. */
+  get open(): Tag[] {
+    return [...this.petitions.keys(), ...this.inquiries.keys()]
+  }
+
+  hasPetitions(core: LegislatorCore): boolean {
+    for (const petition of this.petitions.values()) if (petition.core === core) return true
+    return false
+  }
+
+  hasInquiries(core: LegislatorCore): boolean {
+    for (const inquiry of this.inquiries.values()) if (inquiry.core === core) return true
+    return false
+  }
+
+  /** A priest has stopped, so its citizens have lost their connections. */
+  stopped(core: LegislatorCore): void {
+    for (const requests of [this.petitions, this.inquiries])
+      for (const [tag, request] of requests) if (request.core === core) requests.delete(tag)
+  }
+
+  // Outcomes.
+
+  stepped(core: LegislatorCore, { proposed, failed, confirmed, passed }: Effects): void {
+    for (const { tag, number } of proposed) {
+      const petition = this.petitions.get(tag) ?? fail(`ENDED TWICE: request ${tag} is proposed after its end`)
+      petition.number = number
+    }
+    for (const { tag, why } of failed) {
+      const petition = this.petitions.get(tag)
+      if (!this.petitions.delete(tag) && !this.inquiries.delete(tag))
+        fail(`ENDED TWICE: request ${tag} fails after its end`)
+      if (petition !== undefined && why === 'unproposed') this.meetsFate(petition.decree, 'refused')
+    }
+    for (const { tag, atLeast } of confirmed) this.confirmed(core, tag, atLeast)
+    for (const { number, decree } of passed) this.meetsFate(decree, number)
+    this.passedTo = Math.max(this.passedTo, core.passedTo)
+  }
+
+  /** A refusal is final, and a petition passes at most once. */
+  private meetsFate(decree: Decree, fate: number | 'refused'): void {
+    const before = this.fates.get(decree)
+    if (before === undefined || before === fate) return
+    const text = (one: typeof fate) => (one === 'refused' ? 'was refused' : `passed as ${one}`)
+    if (before !== null) fail(`TWO FATES: ${decreeText(decree)} ${text(before)}, and then ${text(fate)}`)
+    this.fates.set(decree, fate)
+  }
+
+  /**
+   * A read is current. It must also not be so by luck: if a majority had already promised a higher ballot, another
+   * president could have passed a decree.
+   */
+  private confirmed({ me, lastTried }: LegislatorCore, tag: Tag, atLeast: number): void {
+    const { asked } = this.inquiries.get(tag) ?? fail(`ENDED TWICE: request ${tag} is confirmed after its end`)
+    this.inquiries.delete(tag)
+    this.answered.set(tag, atLeast)
+    const confirms = `STALE READ: ${me.name} confirms read ${tag}`
+    if (atLeast < asked.passedTo) fail(`${confirms} as of ${atLeast}, but ${asked.passedTo} had passed before it came`)
+    const roll = this.watcher.rollOf(atLeast + 1)
+    const loyal = roll.filter(({ birth }) => compareBallots(asked.promises.get(birth) ?? null, lastTried) <= 0)
+    if (2 * loyal.length <= roll.length)
+      fail(
+        `${confirms} in ${ballotText(lastTried)}, which had lost its majority to higher ballots before the read came`,
+      )
+  }
+
+  /**
+   * An answer belongs to its own decree. A priest answers a petition when its law applies the number that the petition
+   * was proposed as.
+   * @param level the feature level at which the law applies the decree
+   */
+  applied(core: LegislatorCore, number: number, decree: Decree, level: number): void {
+    for (const [tag, petition] of this.petitions) {
+      if (petition.core !== core || petition.number !== number) continue
+      this.petitions.delete(tag)
+      this.answered.set(tag, number)
+      if (decreeText(petition.decree) !== decreeText(decree))
+        fail(
+          `WRONG ANSWER: ${core.me.name} answers ${decreeText(petition.decree)} with the outcome of decree ${number}, which is ${decreeText(decree)}`,
+        )
+      if (number <= petition.passedTo)
+        fail(
+          `EARLY ANSWER: ${core.me.name} answers request ${tag} with decree ${number}, which had passed before it came`,
+        )
+      // A later ballot may pass an old petition after a raise, but the ballot that took the petition must not.
+      if (petition.level !== null && petition.level !== level && petition.ballot === core.lastTried)
+        fail(`WRONG LEVEL: ${decreeText(decree)} was made for level ${petition.level}, and is applied at ${level}`)
+    }
+  }
+}
+
+/** All runs share these decrees, since encoding them would take much of a run's time. */
+const NUMBERED: Decree[] = []
+
+function numbered(tag: Tag): Decree {
+  NUMBERED[tag] ??= new TextEncoder().encode(`p${tag}`)
+  return NUMBERED[tag]
+}
+
+function fail(text: string): never {
+  throw new Error(text)
+}

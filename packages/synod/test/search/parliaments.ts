@@ -1,0 +1,44 @@
+import type { Chance } from './chance.js'
+import type { Setup } from './schedule.js'
+
+export type Kind = Pick<Setup, 'founders' | 'spares' | 'hasLedgerFaults'>
+
+/** The kinds of parliament, and their shares of the runs. Most bugs show soonest among three priests. */
+export const KINDS: readonly (Kind & { readonly weight: number })[] = [
+  { weight: 5, founders: 3, spares: 0, hasLedgerFaults: false },
+  { weight: 2, founders: 3, spares: 0, hasLedgerFaults: true },
+  { weight: 1, founders: 5, spares: 0, hasLedgerFaults: true },
+  { weight: 2, founders: 3, spares: 2, hasLedgerFaults: true },
+]
+
+/** Draws the settings of a parliament. */
+export function drawSetup({ founders, spares, hasLedgerFaults }: Kind, chance: Chance): Setup {
+  // From levels 6 and 7 on, the core sends more in its answers to heartbeats.
+  const firstLevel = chance.pick([1, 6, 7])
+  return {
+    founders,
+    spares,
+    hasLedgerFaults,
+    // A change of the roll takes alpha decrees, and a run has only a few dozen.
+    alpha: chance.pick(hasLedgerFaults ? [1, 2, 3, 4] : [1, 2, 3, 8, 64]),
+    rankMs: chance.pick([0, 10, 100]),
+    pageDecrees: chance.pick([1, 3, 100]),
+    bounds: { pageBytes: chance.pick([1, 1_000, 1_000]), ...(chance.happens(0.25) ? tightBounds(chance) : {}) },
+    firstLevel,
+    latestLevel: firstLevel + (chance.happens(0.25) ? 1 : 0),
+    lastResorts: chance.happens(0.1) ? 1 : 0,
+    hasSlowLaws: chance.happens(0.25),
+    hasLongTurns: chance.happens(0.25),
+  }
+}
+
+/** Limits so low that a few small decrees reach them. */
+const tightBounds = (chance: Chance): Setup['bounds'] => ({
+  aheadWindows: chance.pick([1, 2, 16]),
+  aheadBytes: chance.pick([3, 10, 1_000]),
+  lagWindows: chance.pick([0, 1, 2]),
+  underWayBytes: chance.pick([2, 8, 1_000]),
+  chosenBytes: chance.pick([1, 5, 1_000]),
+  lastVoteBytes: chance.pick([1, 1_000]),
+  inquiries: chance.pick([1, 2, 10_000]),
+})

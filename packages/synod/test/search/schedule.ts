@@ -1,0 +1,115 @@
+import { deflateRawSync, inflateRawSync } from 'node:zlib'
+import type { Bounds } from '../../src/index.js'
+
+/** Everything that determines a run. Playing a schedule needs no random numbers. */
+export interface Schedule {
+  readonly setup: Setup
+  readonly acts: readonly Act[]
+}
+
+/** The parliament in which a run takes place. */
+export interface Setup {
+  readonly founders: number
+  /** How many more priests run without a seat. The roll can change only if there are some. */
+  readonly spares: number
+  /** Whether ledgers can be lost, damaged, cut and replaced by old copies. */
+  readonly hasLedgerFaults: boolean
+  readonly alpha: number
+  readonly rankMs: number
+  /** How many decrees a page holds for a priest that catches up. */
+  readonly pageDecrees: number
+  readonly bounds: Partial<Bounds>
+  /** The feature level of the founding, and the highest one that a priest's program may support. */
+  readonly firstLevel: number
+  readonly latestLevel: number
+  /** How many priests are marked as a last resort, from alpha on. */
+  readonly lastResorts: number
+  /** Whether passed decrees wait for the act `apply`. */
+  readonly hasSlowLaws: boolean
+  /** Whether a priest handles messages that have already arrived before those to itself, as in one turn of its loop. */
+  readonly hasLongTurns: boolean
+}
+
+/**
+ * One thing that happens to `priest`. Priests are numbered from 0. An act that is not possible does nothing, so any
+ * part of a schedule is a schedule too. Shrinking relies on that.
+ */
+export interface Act {
+  readonly kind: ActKind
+  readonly priest: number
+  /** The second priest, for the kinds that have one. */
+  readonly peer: number
+  /** A number whose meaning depends on the kind. */
+  readonly how: number
+}
+
+export type ActKind =
+  // Work that is waiting.
+  /** The oldest message from `peer` arrives. */
+  | 'deliver'
+  /** The priest's messages to itself arrive. */
+  | 'hear itself'
+  /** The sync in flight ends. */
+  | 'sync'
+  /** The law applies `how` decrees, or all for 0. */
+  | 'apply'
+  // Time.
+  /** `how` ms go by on this priest's clock alone. */
+  | 'tick'
+  /** The same, but the process was paused meanwhile. */
+  | 'pause'
+  // Citizens and operators.
+  /** `how` writes arrive. For 0 it is one write with the same bytes as all others of that kind. */
+  | 'petition'
+  /** A linearizable read arrives. If `how` is 1, it can wait for the next heartbeat. */
+  | 'inquire'
+  /** A read arrives at a follower, which sends it to its president with a vouch. */
+  | 'forward'
+  /** Citizens begin to watch at this priest, or stop if `how` is 0. */
+  | 'watch'
+  /** The priest is asked to hand over to `peer`. */
+  | 'hand over'
+  /** The priest is asked for a roll, which has the priests whose bits are set in `how`. */
+  | 'want'
+  | 'leave'
+  /** The priest begins a ballot at once, without a timeout or a pre-vote. */
+  | 'stand'
+  // Faults of the link from `peer`.
+  /** The oldest `how` messages are lost, or all for 0. */
+  | 'lose'
+  /** The message at place `how` arrives before the older ones. */
+  | 'overtake'
+  /** A message that has arrived or was lost arrives now. `how` counts back from the latest such message. */
+  | 'repeat'
+  /** The connection breaks, and is made again if `peer` runs. */
+  | 'reconnect'
+  // Faults of the priest.
+  /** Of the unsynced records it keeps none, those of the sync in flight, or all, as `how` is 0, 1 or 2. */
+  | 'crash'
+  /** If `how` is 1, it starts with a program that supports only the first feature level. */
+  | 'start'
+  /** Its law stops answering if `how` is 1, and its disk is full if `how` is 2. For 0, both recover. */
+  | 'ail'
+  // Faults of its ledger.
+  | 'wipe'
+  /** The ledger loses a passed decree, `how` before its last one. */
+  | 'damage'
+  /** The ledger is replaced by a copy that lacks the last `how` + 1 batches. */
+  | 'put back'
+  /** The priest saves a snapshot and drops the decrees before it. Priests that ask for them must skip ahead. */
+  | 'cut'
+  // The end.
+  /** All faults end, and the parliament must work again. If `how` is 1, this priest stays absent. */
+  | 'calm'
+
+/** Packs a schedule into one word for a command line. */
+export function packed({ setup, acts }: Schedule): string {
+  const rows = acts.map(({ kind, priest, peer, how }) => [kind, priest, peer, how])
+  return deflateRawSync(JSON.stringify([setup, rows])).toString('base64url')
+}
+
+export function unpacked(word: string): Schedule {
+  const json = inflateRawSync(Buffer.from(word, 'base64url')).toString()
+  const [setup, rows]: [Setup, [ActKind, number, number, number][]] = JSON.parse(json)
+  return { setup, acts: rows.map(([kind, priest, peer, how]) => ({ kind, priest, peer, how })) }
+}

@@ -1,0 +1,67 @@
+/*
+ * A search for schedules that break a guarantee of the core.
+ *
+ * Read schedule.ts first, for what can happen. world.ts and priest.ts make it happen, and guarantees.ts and progress.ts
+ * check the outcome. adversary.ts and disturbances.ts choose the acts of one run, and this file chooses where each run
+ * begins.
+ */
+import { Adversary } from './adversary.js'
+import { Chance } from './chance.js'
+import { drawSetup, KINDS } from './parliaments.js'
+import { RareSituations } from './rare-situations.js'
+import { type Failure, Run } from './run.js'
+import { reportSituations } from './situations.js'
+
+/** How many steps the adversary takes in a run from the founding. A run that goes on from another takes fewer. */
+const STEPS = 300
+/** The share of runs that go on from a rare situation. */
+const GUIDED_SHARE = 0.8
+/** The share of runs that end with the check of progress, which costs as much as several runs. */
+const CALM_SHARE = 0.05
+
+/** The runs that follow from one seed. Each run depends on what the earlier ones have reached. */
+export class Search {
+  runs = 0
+  private readonly chance: Chance
+  /** Each kind of parliament has its own situations, or the many of the large ones would crowd out the others. */
+  private readonly kinds
+
+  constructor(seed: number) {
+    this.chance = new Chance(seed)
+    this.kinds = KINDS.map((kind) => ({ ...kind, rare: new RareSituations(this.chance) }))
+  }
+
+  /** How many different situations the runs have reached. */
+  get situations(): number {
+    return this.kinds.reduce((sum, { rare }) => sum + rare.count, 0)
+  }
+
+  /** Makes so many more runs, but stops at the first that fails. */
+  run(count: number): Failure | null {
+    for (let i = 0; i < count; i++) {
+      const failure = this.runOnce()
+      if (failure !== null) return failure
+    }
+    return null
+  }
+
+  private runOnce(): Failure | null {
+    const { chance } = this
+    this.runs += 1
+    const kind = chance.weighted(this.kinds)
+    const start = kind.rare.count > 0 && chance.happens(GUIDED_SHARE) ? kind.rare.pick() : null
+    const run = new Run(start?.setup ?? drawSetup(kind, chance))
+    return run.failureOf(() => {
+      for (const act of start?.acts ?? []) run.play(act)
+      const schedule = { setup: run.setup, acts: run.acts }
+      const seen = new Set<number>()
+      reportSituations(run.world, (situation) => {
+        if (!seen.has(situation)) kind.rare.note(situation, schedule)
+        seen.add(situation)
+      })
+      new Adversary(run, chance).play(start === null ? STEPS : chance.logBetween(STEPS / 10, STEPS))
+      run.world.onStep = null
+      if (chance.happens(CALM_SHARE)) run.act('calm', chance.pick(run.world.priests).index, 0, chance.below(3))
+    })
+  }
+}

@@ -1,0 +1,77 @@
+import { type Ballot, compareBallots, type Effects, type Event } from '../../src/index.js'
+import type { Priest } from './priest.js'
+import type { World } from './world.js'
+
+/**
+ * Reports two situations for each step of a core, as hashes: the kind of that step, and how the priests stand to each
+ * other. Both leave out names and numbers, so that many runs share them and a rare one stands out. Whole states would
+ * all be rare.
+ */
+export function reportSituations(world: World, report: (situation: number) => void): void {
+  world.onStep = (priest, event) => {
+    const before = causeOf(world, priest, event)
+    return (effects) => {
+      report(withEffects(before, effects))
+      report(standingOf(world))
+    }
+  }
+}
+
+/** What a priest is, and what happens to it. */
+function causeOf({ guarantees }: World, { core, role }: Priest, event: Event): number {
+  let hash = mix(codeOf(event.type === 'Received' ? event.message.type : event.type), codeOf(role))
+  if (event.type === 'Received' && 'ballot' in event.message) {
+    hash = mix(hash, order(event.message.ballot, core.nextBal))
+    if (role !== 'follower') hash = mix(hash, order(event.message.ballot, core.lastTried))
+  }
+  if (role !== 'follower') hash = mix(hash, order(core.lastTried, core.nextBal))
+  hash = mix(mix(hash, guarantees.hasPetitions(core)), guarantees.hasInquiries(core))
+  return mix(mix(mix(hash, core.isBehind), core.learnerReason !== null), core.roll !== core.latestRoll)
+}
+
+/** Adds what the priest has done. */
+function withEffects(
+  cause: number,
+  { writes, notices, passed, proposed, failed, confirmed, takenOver }: Effects,
+): number {
+  let written = 0
+  for (const { type } of writes) written |= 1 << (RECORDS.indexOf(type) + 1)
+  let hash = mix(cause, written)
+  for (const notice of notices) hash = mix(hash, codeOf(notice.event === 'resigned' ? notice.why : notice.event))
+  for (const list of [passed, proposed, failed, confirmed, takenOver]) hash = mix(hash, list.length > 0)
+  return hash
+}
+
+const RECORDS = ['LastTried', 'NextBal', 'Voted', 'Learnt']
+
+/** Who leads, who has requests, and who has promised and applied more than whom. A sum ignores the priests' order. */
+function standingOf({ priests, guarantees }: World): number {
+  let sum = 0
+  for (const { core, role, law } of priests) {
+    let promisedMore = 0
+    let isBehind = false
+    for (const other of priests) {
+      if (compareBallots(other.core.nextBal, core.nextBal) > 0) promisedMore += 1
+      isBehind ||= other.law.decrees.length > law.decrees.length
+    }
+    const hash = mix(mix(codeOf(role), promisedMore), isBehind)
+    sum = (sum + mix(mix(mix(hash, guarantees.hasPetitions(core)), guarantees.hasInquiries(core)), 0)) | 0
+  }
+  return sum
+}
+
+const order = (a: Ballot | null, b: Ballot | null): number => Math.sign(compareBallots(a, b))
+
+const mix = (hash: number, value: number | boolean): number =>
+  (Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d) + Number(value)) | 0
+
+const CODES = new Map<string, number>()
+
+function codeOf(word: string): number {
+  let code = CODES.get(word)
+  if (code === undefined) {
+    code = [...word].reduce((hash, letter) => mix(hash, letter.charCodeAt(0)), 1)
+    CODES.set(word, code)
+  }
+  return code
+}

@@ -1,0 +1,267 @@
+import { want } from '../../../../testing/synod/roll-law.js'
+import { type Ballot, birthOf, type Effects, type Event, ISLAND_NAMES, type Name, type Seat } from '../../src/index.js'
+import { Watcher } from '../support/watcher.js'
+import { Guarantees, type Moment } from './guarantees.js'
+import { type Letter, Priest, type Surroundings } from './priest.js'
+import type { Act, Setup } from './schedule.js'
+
+/** The messages from one priest to another, or to itself. */
+export interface Link {
+  /** Those on their way, the oldest first. */
+  readonly letters: Letter[]
+  /** Those that have arrived or were lost. The network may still deliver a copy of them. */
+  readonly past: Letter[]
+}
+
+/** Priests and the links between them. Nothing happens here except through an act. An act throws if a check fails. */
+export class World implements Surroundings {
+  readonly setup: Setup
+  readonly tell: Surroundings['tell']
+  readonly founding: readonly Seat[]
+  readonly watcher: Watcher
+  readonly guarantees: Guarantees
+  readonly priests: readonly Priest[]
+  /** Called before each step of a core. The function that it returns is called with the step's effects. */
+  onStep: ((priest: Priest, event: Event) => (effects: Effects) => void) | null = null
+  /** The priest whose ballot has last begun, won, ended or been refused. The adversary resets it. */
+  stirred: Priest | null = null
+  private readonly links: readonly Link[]
+  private letters = 0
+
+  constructor(setup: Setup, tell: Surroundings['tell'] = null) {
+    this.setup = setup
+    this.tell = tell
+    const seats = SEATS.slice(0, setup.founders + setup.spares)
+    this.founding = seats.slice(0, setup.founders)
+    this.watcher = new Watcher(this.founding, setup.alpha)
+    this.guarantees = new Guarantees(this.watcher)
+    this.links = Array.from({ length: seats.length ** 2 }, () => ({ letters: [], past: [] }))
+    this.priests = seats.map(({ name, birth }, index) => new Priest(this, index, name, birth))
+    for (const priest of this.priests) for (const peer of this.priests) if (peer !== priest) this.greet(priest, peer)
+  }
+
+  priest(index: number): Priest {
+    const priest = this.priests[index]
+    if (priest === undefined) throw new Error(`there is no priest ${index}`)
+    return priest
+  }
+
+  link(from: Priest, to: Priest): Link {
+    const link = this.links[from.index * this.priests.length + to.index]
+    if (link === undefined) throw new Error(`there is no link from ${from.name} to ${to.name}`)
+    return link
+  }
+
+  get moment(): Moment {
+    return this.guarantees.momentOf(this.priests.map(({ core }) => core))
+  }
+
+  // For the priests.
+
+  send(from: Priest, to: Name, message: Letter['message']): void {
+    const { me } = from.core
+    if (message.type !== 'Read' && message.type !== 'Snapshot') this.watcher.said(me, message)
+    this.link(from, this.priest(ISLAND_NAMES.indexOf(to))).letters.push({ from: me, serial: ++this.letters, message })
+  }
+
+  step(priest: Priest, event: Event): Effects {
+    const afterStep = this.onStep?.(priest, event)
+    const effects = priest.core.step(event, priest.now)
+    afterStep?.(effects)
+    if (effects.notices.some((notice) => 'ballot' in notice)) this.stirred = priest
+    return effects
+  }
+
+  // Acts, which `schedule.ts` describes.
+
+  act(act: Act): void {
+    const [priest, peer] = [this.priest(act.priest), this.priest(act.peer)]
+    const { kind, how } = act
+    if (kind === 'lose') this.lose(peer, priest, how)
+    else if (kind === 'start') this.start(priest, how === 1 ? this.setup.firstLevel : this.setup.latestLevel)
+    else if (kind === 'wipe') this.wipe(priest)
+    else if (kind === 'damage') this.damage(priest, how)
+    else if (kind === 'put back') this.putBack(priest, how)
+    else {
+      if (kind !== 'deliver' || !this.isInSameTurn(peer, priest)) this.hearItself(priest)
+      if (priest.isRunning) this.actWhileRunning(act, priest, peer)
+    }
+    if (!this.setup.hasLongTurns) this.hearItself(priest)
+  }
+
+  private actWhileRunning({ kind, how }: Act, priest: Priest, peer: Priest): void {
+    const { tell } = this
+    switch (kind) {
+      case 'deliver':
+        return this.deliver(peer, priest, 0)
+      case 'overtake':
+        return this.deliver(peer, priest, how % Math.max(1, this.link(peer, priest).letters.length))
+      case 'repeat':
+        return this.repeat(peer, priest, how)
+      case 'reconnect':
+        return this.reconnect(priest, peer)
+      case 'sync':
+        return priest.endSync()
+      case 'apply':
+        return how === 0 ? priest.apply() : priest.apply(how)
+      case 'tick':
+        tell?.(`${how} ms go by for ${priest.name}`)
+        return priest.tick(how, 0)
+      case 'pause':
+        tell?.(`${priest.name} is paused for ${how} ms`)
+        return priest.tick(how, how)
+      case 'petition':
+        return how === 0 ? priest.petition(1, SAME_BYTES) : priest.petition(how)
+      case 'inquire':
+        return priest.inquire(this.moment, how === 1)
+      case 'forward':
+        return this.forward(priest)
+      case 'watch':
+        tell?.(`citizens ${how === 0 ? 'stop watching' : 'watch'} at ${priest.name}`)
+        return priest.step({ type: 'Watched', isWatched: how !== 0 })
+      case 'hand over':
+        tell?.(`${priest.name} is asked to hand over to ${peer.name}`)
+        return priest.step({ type: 'Preside', name: peer.name })
+      case 'want': {
+        const names = this.priests.filter(({ index }) => (how >> index) & 1).map(({ name }) => name)
+        return names.length > 0 ? priest.petition(1, want(priest.law.plan.changedAt, names)) : undefined
+      }
+      case 'leave':
+        tell?.(`${priest.name} is told to leave`)
+        return priest.step({ type: 'Leave', all: false })
+      case 'stand':
+        return this.stand(priest, peer)
+      case 'crash':
+        return priest.stop([0, priest.syncing?.records, priest.ledger.unsynced.length][how])
+      case 'ail':
+        tell?.(`${priest.name} ${['recovers', 'has a law that does not answer', 'has a full disk'][how]}`)
+        priest.step({ type: 'Law', answers: how !== 1 })
+        return priest.step({ type: 'Disk', full: how === 2 })
+      case 'cut':
+        tell?.(`${priest.name} saves a snapshot after decree ${priest.law.decrees.length}, and cuts its ledger`)
+        return priest.ledger.takeSnapshot(priest.law.decrees)
+      default:
+    }
+  }
+
+  private deliver(from: Priest, to: Priest, place: number): void {
+    const { letters, past } = this.link(from, to)
+    const [letter] = letters.splice(place, 1)
+    if (letter === undefined) return
+    past.push(letter)
+    to.receive(letter)
+    // A priest stops when it receives a snapshot, and then starts again at once.
+    if (letter.message.type === 'Snapshot') this.start(to, to.latestLevel)
+  }
+
+  private repeat(from: Priest, to: Priest, back: number): void {
+    const { letters, past } = this.link(from, to)
+    const letter = past.at(-1 - (back % Math.max(1, past.length)))
+    if (letter === undefined || from === to) return
+    this.tell?.('an old message turns up:')
+    letters.unshift(letter)
+    this.deliver(from, to, 0)
+  }
+
+  private lose(from: Priest, to: Priest, count: number): void {
+    if (from === to) return
+    const { letters, past } = this.link(from, to)
+    const lost = letters.splice(0, count === 0 ? letters.length : count)
+    past.push(...lost)
+    if (lost.length > 0) this.tell?.(`the link from ${from.name} to ${to.name} loses messages: ${lost.length}`)
+  }
+
+  /** Whether the next message from `peer` was sent before the priest's oldest message to itself. */
+  private isInSameTurn(peer: Priest, priest: Priest): boolean {
+    return (this.link(peer, priest).letters[0]?.serial ?? 0) < (this.link(priest, priest).letters[0]?.serial ?? 0)
+  }
+
+  private hearItself(priest: Priest): void {
+    const { letters } = this.link(priest, priest)
+    while (priest.isRunning && letters.length > 0) this.deliver(priest, priest, 0)
+  }
+
+  private forward(priest: Priest): void {
+    const { vouchedBallot: ballot, me } = priest.core
+    if (ballot === null) return
+    this.tell?.(`${priest.name} forwards a read to ${ballot.by.name}`)
+    this.send(priest, ballot.by.name, { type: 'Read', vouch: { by: me, ballot }, asked: this.moment })
+  }
+
+  /**
+   * Safety must not depend on when a ballot begins. A president begins one on `GoAbove`. A follower begins one on a
+   * Handover for the ballot that it awaits, which the core does not show, so each possible ballot is tried.
+   */
+  private stand(priest: Priest, peer: Priest): void {
+    const { core } = priest
+    if (priest.role === 'candidate' || !core.roll.some(({ birth }) => birth === core.me.birth)) return
+    this.tell?.(`${priest.name} is made to stand`)
+    const above = peer.core.nextBal ?? core.lastTried
+    if (priest.role === 'president' && above !== null) return priest.step({ type: 'GoAbove', ballot: above })
+    for (const awaited of new Set([core.presidingBallot, core.nextBal, null])) {
+      const message = { type: 'Handover', ballot: awaited as Ballot, heldTo: 0 } as const
+      if (priest.role === 'follower') priest.step({ type: 'Received', from: core.me, message })
+    }
+  }
+
+  // Connections.
+
+  private start(priest: Priest, latestLevel: number): void {
+    const peers = this.priests.filter(({ isRunning }) => isRunning)
+    // Only a peer can tell that a ledger is an old copy. Without one, the protocol promises nothing.
+    if (priest.isRunning || (priest.ledger.isBehind && peers.length === 0)) return
+    this.link(priest, priest).letters.length = 0
+    priest.start(latestLevel)
+    for (const peer of peers) {
+      this.greet(priest, peer)
+      this.greet(peer, priest)
+    }
+  }
+
+  /** The handshake of `peer` arrives. Peers remember every batch that a ledger has synced. */
+  private greet(priest: Priest, peer: Priest): void {
+    priest.step({ type: 'PeerMet', peer: peer.core.me, ...priest.ledger.rememberedAs, level: peer.latestLevel })
+  }
+
+  private reconnect(priest: Priest, peer: Priest): void {
+    if (peer === priest) return
+    this.tell?.(`${priest.name} loses its connection to ${peer.name}`)
+    priest.step({ type: 'PeerLost', name: peer.name, refused: !peer.isRunning })
+    if (peer.isRunning) this.greet(priest, peer)
+  }
+
+  // Ledgers.
+
+  private wipe(priest: Priest): void {
+    priest.stop()
+    this.tell?.(`the ledger of ${priest.name} is lost`)
+    priest.ledger.wipe()
+  }
+
+  private damage(priest: Priest, back: number): void {
+    const { state, snapshot } = priest.ledger
+    const number = state.writtenTo - back
+    if (number <= snapshot.length || state.holes.length > 0) return
+    priest.stop()
+    this.tell?.(`the ledger of ${priest.name} loses decree ${number}`)
+    priest.ledger.lose({ from: number, to: number })
+  }
+
+  private putBack(priest: Priest, back: number): void {
+    const batch = priest.ledger.batch - 1 - back
+    // With several old copies, no peer might be left to expose them.
+    if (batch < 0 || this.priests.some(({ ledger }) => ledger.isBehind)) return
+    priest.stop()
+    this.tell?.(`the ledger of ${priest.name} is replaced by a copy from after batch ${batch}`)
+    priest.ledger.putBack(batch)
+  }
+}
+
+const SAME_BYTES = new TextEncoder().encode('anonymous')
+
+const SEATS: readonly Seat[] = ISLAND_NAMES.map((name, i) => ({
+  name,
+  incarnation: 1,
+  birth: birthOf(`${i + 1}`.padStart(16, '0')),
+  weight: 1,
+}))
