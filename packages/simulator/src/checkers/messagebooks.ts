@@ -55,10 +55,7 @@ export class Messagebooks {
     this.safeLines.set(name, lines.length)
   }
 
-  /**
-   * Disables the check, since the priest has forgotten promises that its trace shows. Losing a ledger's last file to
-   * damage also counts as a rollback (seed 4001024).
-   */
+  /** Disables the check, since the priest has forgotten promises that its trace shows. */
   ledgerRolledBack(): void {
     this.hasRollback = true
   }

@@ -110,8 +110,6 @@ const FLIPS_MAX = 3
 export interface Damage {
   /** A description for the log. */
   readonly what: string
-  /** Whether the ledger's last file was lost. The ledger then looks like an older one, which only peers can detect. */
-  readonly isRollback: boolean
   /** Whether a sector of the last batch was zeroed. After a power loss, that batch looks as if it was never synced. */
   readonly isZeroed: boolean
 }
@@ -122,19 +120,13 @@ export interface Damage {
  * @returns null if the ledger has no page
  */
 export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance): Damage | null {
-  const pagesOn = (view: SimulatedDisk) =>
-    (view.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
-  const pages = pagesOn(disk)
+  const pages = (disk.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
   if (pages.length === 0) return null
   const name = chance.happens(0.5) ? (pages[pages.length - 1] ?? '') : chance.pick(pages)
   const path = `${folder}/ledger/${name}`
   const last = lastBatch(disk, folder)
   const at = drawOffset(disk, path, chance)
-  const damage = (what: string): Damage => ({
-    what: `${name}: ${what}`,
-    isRollback: false,
-    isZeroed: false,
-  })
+  const damage = (what: string): Damage => ({ what: `${name}: ${what}`, isZeroed: false })
   switch (chance.pick(['flip', 'flip', 'zero', 'cut', 'lose'] as const)) {
     case 'flip': {
       const flips = chance.integer(1, FLIPS_MAX)
@@ -150,12 +142,9 @@ export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance):
     case 'cut':
       disk.cut(path, at)
       return damage(`cut off at ${at}`)
-    case 'lose': {
+    case 'lose':
       disk.wipe(path)
-      // A page whose deletion is not synced yet can come back after a power loss, so it counts as an older page too.
-      const hasOlder = pages.length > 1 || pagesOn(disk.asSynced()).length > 0
-      return { ...damage('lost'), isRollback: hasOlder && name === pages[pages.length - 1] }
-    }
+      return damage('lost')
   }
 }
 

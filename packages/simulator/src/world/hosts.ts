@@ -358,7 +358,7 @@ export class PriestHost {
     // If the machine lost power since the ledger was opened, zeros in the last write batch look like an unfinished
     // write. The ledger drops that batch, which amounts to a rollback (seed 10463275).
     const isCutShort = damage.isZeroed && this.disk.bootId !== this.openedInBoot
-    if (damage.isRollback || isCutShort) this.ledgerRolledBack()
+    if (isCutShort) this.ledgerRolledBack()
     else this.ledger.harmed('damage')
     return damage.what
   }
