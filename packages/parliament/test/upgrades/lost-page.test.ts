@@ -1,0 +1,35 @@
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { NodeDisk, readLedger } from '@paxon/ledger'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { FIRST_OF_THIS_LEVEL, LAST } from '../processes/released.js'
+
+/** The mark that reveals a lost page has no ledger format, so releases that do not know it take turns on one ledger. */
+
+const cluster = new Cluster({ count: 1 })
+afterAll(() => cluster.remove())
+
+test('a sole priest goes back and forward without a false alarm, and then notices a lost page', async () => {
+  await cluster.start()
+  const [first, last] = [FIRST_OF_THIS_LEVEL.release, LAST.release]
+  const large = 'x'.repeat(300_000)
+  const releases = [first, THIS_BUILD, last, THIS_BUILD]
+  for (const [turn, release] of releases.entries()) {
+    // Each release fills the small page of its start, and so begins another.
+    const writer = cluster.citizen()
+    await writer.put('large', large)
+    await writer.put('turn', `${turn}`)
+    await cluster.stopPriest('alpha', 'SIGKILL')
+    cluster.startPriest('alpha', { release })
+    await cluster.catchesUp('alpha')
+    expect((await cluster.citizen().get('turn')).value).toBe(`${turn}`)
+  }
+  await cluster.stopPriest('alpha')
+  const folder = cluster.folderOf('alpha')
+  const doubt = () => readLedger(new NodeDisk(), folder)?.doubt
+  expect(doubt()).toBeNull()
+  const newest = `${readdirSync(join(folder, 'ledger')).findLast((name) => name.endsWith('.page'))}`
+  rmSync(join(folder, 'ledger', newest))
+  expect(doubt()).toContain(newest)
+})
