@@ -25,9 +25,11 @@ export interface UndoPlan extends Plan {
    * incomplete.
    */
   readonly hasGap: boolean
+  /** The keys that were permanent, or may have been, and that are skipped because of a lease or TTL. */
+  readonly lost: readonly string[]
   /**
-   * Whether the undo leaves some unwanted value in place. That happens when the key's earlier value had a lease or TTL,
-   * and so cannot be restored.
+   * Whether a lease or TTL keeps the undo from completing: a key is `lost`, or has an unwanted permanent value in place
+   * of one that would have expired.
    */
   readonly keepsValue: boolean
 }
@@ -58,9 +60,6 @@ interface Touched {
   earlier?: Pick<PastEntry, 'value' | 'lifetime'> | undefined
 }
 
-/** The most past states that one undo reads. Each makes a priest read its snapshot and its ledger. */
-export const PAST_STATES_MAX = 32
-
 /**
  * Plans to restore each key that `decrees` changed to its value before the first of those changes. When undoing a
  * prefix, consumer cursors and `runOnce` records are skipped, unless `decrees` deleted them.
@@ -85,6 +84,7 @@ export async function planUndo(
   const unchanged: SeenKey[] = []
   const leftOut: Plan['leftOut'][number][] = []
   for (const [key, why] of moved) if (!touched.has(key)) leftOut.push({ key, why })
+  const lost: string[] = []
   let keepsValue = false
   const lengths = [...touched].map(([key, { length }]) => [key, length] as const)
   for await (const [key, got] of readEach(citizen, lengths, { signal })) {
@@ -92,18 +92,22 @@ export async function planUndo(
     const own = touched.get(key)
     const { value: after = null, lifetime = 'permanent' } = own?.earlier ?? {}
     const { value: before, version } = got
+    const skipExpiring = (why: Plan['leftOut'][number]['why']) => {
+      leftOut.push({ key, why })
+      if (after !== null && (lifetime === 'permanent' || lifetime === 'unknown')) lost.push(key)
+    }
     // An already restored key counts as unchanged, so that an interrupted undo can be repeated.
     if (before === after && lifetime === 'permanent' && !isExpiring(got)) unchanged.push({ key, version })
-    else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
+    else if (isExpiring(got)) skipExpiring('expiring')
     else if (own?.isChangedBetween) leftOut.push({ key, why: 'changedBetween' })
     else if (!isAsLeft(own, before)) leftOut.push({ key, why: 'changedLater' })
     else if (lifetime === 'permanent') changes.push({ key, version, before, after })
     else {
-      leftOut.push({ key, why: lifetime === 'unknown' ? 'mayHaveBeenExpiring' : 'wasExpiring' })
+      skipExpiring(lifetime === 'unknown' ? 'mayHaveBeenExpiring' : 'wasExpiring')
       keepsValue ||= before !== null
     }
   }
-  return { changes, unchanged, leftOut, ends, hasGap, keepsValue }
+  return { changes, unchanged, leftOut, ends, hasGap, lost, keepsValue: keepsValue || lost.length > 0 }
 }
 
 /**
@@ -181,13 +185,13 @@ async function readEarlier(
   }
   await read(what, from)
   // Now the keys that somebody else wrote after `from`, but before a decree to undo changed them. Each round reads the
-  // state just before the earliest such change, and resolves every key that it can.
+  // state just before the earliest such change, and resolves every key that it can. That takes at most one round
+  // for each decree to undo.
   let open = [...touched].filter(([, { since }]) => since > 0)
-  for (let states = 1; open[0] !== undefined && states < PAST_STATES_MAX; states++) {
+  while (open[0] !== undefined) {
     const before = open[0][1].first
     const keys = open.filter(([, { since }]) => since < before).map(([key]) => key)
     await read(what.key === undefined ? { prefix: commonPrefix(keys) } : what, before)
     open = open.filter(([, { since }]) => since >= before)
   }
-  for (const [, own] of open) own.earlier = { value: '', lifetime: 'unknown' }
 }

@@ -3,7 +3,7 @@ import { cleanText, fileText, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
 import { advice } from '../output/advice.js'
-import { printNote } from '../output/print-and-exit-codes.js'
+import { counted, printNote } from '../output/print-and-exit-codes.js'
 import { withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
@@ -53,6 +53,7 @@ export const undo = command({
       onServed()
       if (plan.changes.length + plan.unchanged.length + plan.leftOut.length === 0) throw noChange(topic)
       await noteBurst(citizen, topic, plan, signal)
+      noteLost(plan)
       const job = { plan, topic, json }
       if (values['dry-run']) return await printPlan(citizen, job, signal)
       const isEmpty = plan.changes.length + plan.unchanged.length === 0
@@ -114,6 +115,15 @@ async function noteBurst(citizen: Citizen, topic: Watched, { ends, hasGap, chang
     printNote(
       `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. Unless a command printed this undo line and knew the outcome of all its writes, check whether the other decrees belong to it: ${historyLine(topic, from - 1)}`,
     )
+}
+
+/** Says why the undo fails although it skips only keys with a lease or TTL, which is usually no failure. */
+function noteLost({ lost: [first, ...others] }: UndoPlan): void {
+  if (first === undefined) return
+  const keys = `${quoted(first)}${others.length === 0 ? '' : ` and ${counted(others.length, 'other key')}`}`
+  printNote(
+    `the undo is incomplete: ${keys} cannot be put back, and may have been permanent. To see the earlier values: ${historyLine({ key: first })}`,
+  )
 }
 
 function noChange(topic: Watched): ParliamentError {

@@ -170,15 +170,38 @@ test('undo of a list takes back each of its writes, and none of those between th
   expect(await stateOf(prefix)).toEqual(under(prefix, { own: 'old', between: 'newer', due: 'newer', ...others }))
 })
 
-test('undo reads 32 earlier states at most, and names the keys that would need more', async () => {
+test('undo finds out which keys were permanent, although each needs its own earlier state', async () => {
   const prefix = newFolder()
-  const own = [await citizen.put(prefix, 'new')]
-  for (let n = 1; n <= 32; n++) {
-    await citizen.put(prefix + n, 'other')
-    own.push(await citizen.put(prefix + n, 'new'))
+  const own = []
+  for (let n = 0; n < 80; n++) {
+    await citizen.put(prefix + n, 'other', n % 2 === 0 ? {} : { ttlMs: 600_000 })
+    own.push(only(await citizen.delete(prefix + n)))
   }
-  expect(await undo(prefix, own.map(only))).toEqual(['32 mayHaveBeenExpiring'])
-  expect([...(await stateOf(prefix)).values()].filter((value) => value === 'other')).toHaveLength(31)
+  expect(await planUndo(citizen, { prefix }, own)).toMatchObject({ keepsValue: false })
+  expect(await undo(prefix, own)).toEqual(Array(40).fill(expect.stringMatching(/[13579] wasExpiring/)))
+  expect((await stateOf(prefix)).size).toBe(40)
+})
+
+test.each([
+  ['permanent', 'expiring', true],
+  ['permanent', 'expiring with its old value', true],
+  ['unknown', 'expiring', true],
+  ['unknown', 'deleted', true],
+  ['ttl', 'expiring', false],
+  ['ttl', 'deleted', false],
+  ['absent', 'expiring', false],
+] as const)('an undo of a key that was %s and is now %s must fail: %s', async (was, now, fails) => {
+  const key = newFolder()
+  if (was !== 'absent') await citizen.put(key, 'old', was === 'ttl' ? { ttlMs: 600_000 } : {})
+  const mistake = was === 'absent' ? await citizen.put(key, 'wrong') : await citizen.delete(key)
+  if (now !== 'deleted') await citizen.put(key, now === 'expiring' ? 'spare' : 'old', { ttlMs: 600_000 })
+  if (was === 'unknown')
+    jest.spyOn(citizen, 'past').mockImplementation(async function* () {
+      yield { key, value: 'old', version: 1, lifetime: was }
+    })
+  const plan = await planUndo(citizen, { key }, only(mistake))
+  expect(plan).toMatchObject({ changes: [], keepsValue: fails })
+  expect(plan.lost).toEqual(fails ? [key] : [])
 })
 
 const cursorAt = (place: string) => `p${'0'.repeat(32)}.${place}`

@@ -111,6 +111,15 @@ test('a deploy is no success while a key of its file is going to expire', async 
   expect(await deploy('brief/', '{log: info, port: 1}')).toMatchObject({ code: 0 })
 })
 
+test('an undo is no success while a permanent key is bridged by one that is going to expire', async () => {
+  await citizen.putAll(Object.entries({ 'bridged/host': 'db1', 'bridged/port': '5432' }))
+  const { decree } = await citizen.deletePrefix('bridged/')
+  await citizen.put('bridged/host', 'spare', { ttlMs: 600_000 })
+  const { code, stderr } = await terminal.run(['undo', 'bridged/', '--prefix', '--decrees', `${decree}`])
+  expect([code, (await citizen.get('bridged/port')).value]).toEqual([3, '5432'])
+  expect((await paste(stderr, 'the earlier values: ')).stdout).toContain('db1')
+})
+
 test.each(['properties', 'env', 'yaml', 'json'])('a merge conflict in a .%s file is named', async (extension) => {
   writeFileSync(terminal.path(`app.${extension}`), '\r\n<<<<<<< HEAD\r\na=1\r\n=======\r\na=2\r\n>>>>>>> other\r\n')
   expect(await terminal.run(['import', `app.${extension}`])).toMatchObject({
