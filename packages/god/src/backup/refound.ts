@@ -1,10 +1,13 @@
 import { resolve } from 'node:path'
 import {
   BrokenLawError,
+  type DecreeOutcome,
   type DefinedLaw,
   encodeEnvelope,
   FunctionsLaw,
+  fieldsIn,
   isDefinedLaw,
+  jsonPartOf,
   KeyValueLaw,
   type Law,
   LawExecutor,
@@ -83,8 +86,14 @@ export interface Found {
   readonly lacking: readonly Name[]
   /** Decrees for which only votes were found. A different decree, or none, may have passed. */
   readonly uncertain: readonly Range[]
-  /** Decrees found in no ledger. They were replaced by no-ops (olive-day decrees). */
+  /**
+   * Decrees found in no ledger, which were replaced by no-ops (olive-day decrees). Also later ones that were refused in
+   * the replay, as the writes of a session are if its first decree is missing. Other later decrees were applied, but
+   * may have had other results than in the old parliament.
+   */
   readonly missing: readonly Range[]
+  /** Describes each damaged or missing file that was met. Omitted if there is none. */
+  readonly damage?: readonly string[]
 }
 
 export interface Refounded extends WrittenIsland {
@@ -228,6 +237,9 @@ function carryOutAll(
   const executor = new LawExecutor(law, { seats: founding.roll, alpha: founding.alpha, level: founding.format })
   const uncertain: [number, number][] = []
   const missing: [number, number][] = []
+  /** `missing`, and the decrees after its first that had no effect. */
+  const missingOrVoid: [number, number][] = []
+  const damage: string[] = []
   const deciding = new Set<RollInForce>()
   /**
    * Adds the next decree number to `ranges` (uncertain or missing), and records the roll that voted on it. Only a
@@ -251,7 +263,7 @@ function carryOutAll(
       )
   }
   try {
-    startFromSnapshot(disk, executor, remains)
+    damage.push(...startFromSnapshot(disk, executor, remains))
     const past = rewritePast ? [] : remains.map(({ reading }) => reading.durableState.agreed)
     requireSamePast(executor, past)
     const ledgers = remains.map(({ reading }) => reading.decrees())
@@ -259,10 +271,12 @@ function carryOutAll(
       requireNoneCut(number)
       for (let gap = executor.number + 1; gap < number; gap++) {
         doubtNext(missing)
+        add(missingOrVoid, gap)
         executor.apply(gap, OLIVE_DAY)
       }
       if (!hasPassed) doubtNext(uncertain)
-      executor.apply(number, decree)
+      const outcome = executor.apply(number, decree)
+      if (missing.length > 0 && wasRefused(outcome)) add(missingOrVoid, number)
       requireSamePast(executor, past)
     }
     requireNoneCut(Number.POSITIVE_INFINITY)
@@ -275,7 +289,38 @@ function carryOutAll(
   const rolls = [...new Set([...deciding, ...executor.rolls])].map(rollOf)
   const isMajority = rolls.every((roll) => roll.isMajority(seatsLeft(roll, remains)))
   const lacking = new Set(rolls.flatMap((roll) => roll.members(~seatsLeft(roll, remains)).map(({ name }) => name)))
-  return { executor, rolls, decree: executor.number, isMajority, lacking: [...lacking], uncertain, missing }
+  for (const { folder, reading } of remains) damage.push(...reading.findings.map((what) => `${folder}: ${what}`))
+  return {
+    executor,
+    rolls,
+    decree: executor.number,
+    isMajority,
+    lacking: [...lacking],
+    uncertain,
+    // If a whole majority has no vote for a decree, nothing passed there, so nothing can have depended on it.
+    missing: isMajority ? missing : missingOrVoid,
+    ...(damage.length > 0 && { damage }),
+  }
+}
+
+const REFUSALS: ReadonlySet<DecreeOutcome['kind']> = new Set([
+  'ended',
+  'stale',
+  'paused',
+  'full',
+  'out of turn',
+  'unreadable',
+])
+
+/**
+ * Whether a decree was refused, or its condition failed. A missing decree may have opened its session, granted its
+ * lease or written the value that it expects. The ledgers do not record whether the old parliament refused it too.
+ * Answers are understood in the forms of the store and of `defineLaw`, so the refusals of a law of bytes may be missed.
+ */
+function wasRefused(outcome: DecreeOutcome): boolean {
+  if (outcome.kind !== 'answered') return REFUSALS.has(outcome.kind)
+  const { refused, error, ok } = fieldsIn(jsonPartOf(outcome.bytes))
+  return refused !== undefined || error !== undefined || ok === false
 }
 
 /** The law stores names and births (storage ids) as plain strings. */
@@ -302,14 +347,23 @@ const isOldCopy = ({ me, start, batch }: LedgerReading, remains: readonly Remain
     .flatMap(({ reading }) => reading.durableState.peerLedgers)
     .some((known) => known.birth === me?.birth && (known.start > start || Math.max(known.batch, known.before) > batch))
 
-/** Restores the latest intact snapshot that a majority agreed on. Without one, replay starts at decree 1. */
-function startFromSnapshot(disk: Disk, executor: LawExecutor, remains: readonly Remains[]): void {
-  const snapshots = remains.flatMap(({ place, snapshots: all }) => all.map((info) => ({ place, info })))
+/**
+ * Restores the latest intact snapshot that a majority agreed on. Without one, replay starts at decree 1.
+ * @returns a description of each later snapshot, which is damaged
+ */
+function startFromSnapshot(disk: Disk, executor: LawExecutor, remains: readonly Remains[]): string[] {
+  const damage: string[] = []
+  const snapshots = remains.flatMap(({ folder, place, snapshots: all }) => all.map((info) => ({ folder, place, info })))
   const agreed = snapshots.filter(({ info }) => info.agreed).sort((a, b) => b.info.number - a.info.number)
-  for (const { place, info } of agreed) {
+  for (const { folder, place, info } of agreed) {
     const bytes = readSnapshot(disk, place, info)
-    if (bytes !== null) return executor.restore(bytes)
+    if (bytes !== null) {
+      executor.restore(bytes)
+      break
+    }
+    damage.push(`${folder}: the snapshot of decree ${info.number} cannot be read`)
   }
+  return damage
 }
 
 /** Appends `number` to sorted ranges, extending the last if adjacent. */

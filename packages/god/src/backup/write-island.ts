@@ -86,6 +86,11 @@ export interface WrittenIsland {
   readonly leases: OldLeases
   /** The names of the accounts, restored unchanged from the old state. Omitted if there are none. */
   readonly accounts?: readonly string[]
+  /**
+   * @internal The date from which the old decree numbers derive, if it lies in this clock's future. The new numbers
+   * then merely continue from the old state, and may repeat later ones of the old parliament.
+   */
+  readonly clockBehindUntil?: string
 }
 
 /**
@@ -107,7 +112,8 @@ export async function writeIslandWith(
   options: IslandWriterOptions,
 ): Promise<WrittenIsland> {
   const { disk, randomHex, unixMs } = options
-  const decree = Math.max(old.lastNumber + 1, Math.floor(unixMs() / 1_000) * NUMBERS_PER_SECOND)
+  const [second, oldSecond] = [Math.floor(unixMs() / 1_000), Math.floor(old.lastNumber / NUMBERS_PER_SECOND)]
+  const decree = Math.max(old.lastNumber + 1, second * NUMBERS_PER_SECOND)
   const roll = names.map((name) => ({ name, incarnation: 1, birth: birthOf(randomHex(8)), weight: 1 }))
   const first = await firstStateInPieces(old.snapshot, { number: decree, seats: roll, law: old.law.name, endLeases })
   const parliament = randomHex(16)
@@ -139,6 +145,7 @@ export async function writeIslandWith(
     ...(first.revision !== null && { revision: first.revision }),
     leases: first.leases(),
     ...(first.accounts.length > 0 && { accounts: first.accounts }),
+    ...(oldSecond > second && { clockBehindUntil: new Date(oldSecond * 1_000).toISOString() }),
   }
 }
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, renameSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { encodeEnvelope, KeyValueLaw, type Law, MEMBERSHIP_LEVEL, putBody, SNAPSHOTS_LEVEL } from '@paxon/law'
@@ -20,6 +20,7 @@ import {
   backupOf,
   beginningOf,
   DECREES,
+  LEASED,
   namesOf,
   PARLIAMENT,
   petition,
@@ -217,6 +218,60 @@ test('also takes what a priest has put aside since its ledger was in doubt', asy
   const { from } = await refound({ folders: [folder], dir: at('aside-new'), ...quietly() })
   expect(from).toMatchObject({ decree: 4, isMajority: false, uncertain: [[4, 4]], missing: [] })
   expect(beginningOf(disk, at('aside-new/alpha')).get('colour')).toEqual({ value: 'red', version: 4 })
+})
+
+describe('after a gap, decrees that have no effect are missing too:', () => {
+  /** Refounds from a ledger that has all of `decrees` but the one with the number `gap`. */
+  async function missingOf(name: string, decrees: Uint8Array[], gap: number, names = [BETA]) {
+    const records = decrees.flatMap((decree, at) => (at + 1 === gap ? [] : voted(1, at + 1, decree)))
+    const of = { ...founding, format: SNAPSHOTS_LEVEL }
+    const folders = await Promise.all(names.map((each) => ledgerOf(name, each, records, of)))
+    return (await refound({ folders, dir: at(`${name}-new`), ...quietly() })).from.missing
+  }
+  const cas = (seq: number, expected: string, value: string) =>
+    petition(seq, Buffer.from(JSON.stringify({ op: 'cas', key: 'colour', if: expected, to: value })))
+
+  test('the writes of a session that began in the gap', async () => {
+    expect(await missingOf('session', [...DECREES, OLIVE_DAY, put(3, 'red')], 1)).toEqual([
+      [1, 3],
+      [5, 5],
+    ])
+  })
+
+  test('the keys and locks of a lease that began in the gap', async () => {
+    expect(await missingOf('lease', LEASED, 4)).toEqual([[4, 6]])
+  })
+
+  test('a write whose condition a missing write had made true, but none that failed before the gap', async () => {
+    const decrees = [...DECREES, cas(3, 'none', 'x'), put(4, 'red'), cas(5, 'red', 'blue'), put(6, 'green')]
+    expect(await missingOf('cas', decrees, 5)).toEqual([[5, 6]])
+  })
+
+  test('none if a majority shows that nothing had passed in the gap', async () => {
+    expect(await missingOf('never', DECREES, 1, [ALPHA, BETA])).toEqual([[1, 1]])
+  })
+})
+
+test('reads a ledger that has lost its newest page, names that damage, and does not count it as whole', async () => {
+  const records = [voted(1, 1, ...DECREES), passedTo(3)]
+  const [alpha, beta] = [await ledgerOf('page', ALPHA, records), await ledgerOf('page', BETA, records)]
+  const write = async (...more: LedgerRecord[]) => {
+    const ledger = await opened(beta, BETA, birthOf('b'.repeat(16)))
+    ledger.append(more)
+    await new Promise<void>((done) => ledger.close(done))
+  }
+  let runs = 0
+  const found = async () => (await refound({ folders: [alpha, beta], dir: at(`page-${++runs}`), ...quietly() })).from
+  await write(voted(1, 4, put(3, 'red')))
+  expect(await found()).not.toHaveProperty('damage')
+  renameSync(join(beta, 'ledger/00000002.page'), at('lost.page'))
+  const damage = [expect.stringMatching(/beta.*00000002\.page is missing/)]
+  expect(await found()).toMatchObject({ decree: 3, isMajority: false, lacking: [BETA, GAMMA], damage })
+  // The priest starts, and sets its ledger aside.
+  await write()
+  expect(await found()).toMatchObject({ decree: 3, isMajority: false, damage })
+  renameSync(at('lost.page'), join(beta, 'ledger/doubted-3/00000002.page'))
+  expect(await found()).toMatchObject({ decree: 4, uncertain: [[4, 4]] })
 })
 
 test('an old copy of a ledger does not count for a majority, if another ledger remembers more of it', async () => {

@@ -217,3 +217,10 @@ test.each([false, true])(
     expect(get('shape')).toEqual({ value: 'value of shape', version: 3 })
   },
 )
+
+test('says so if the numbers of the backup come from a clock that was ahead of this one', async () => {
+  const file = backupOf({ decree: FIRST + 5 })
+  const behindUntil = async (ms: number) =>
+    (await restore({ file, dir: at(`clock${ms}`), unixMs: () => UNIX_MS + ms })).clockBehindUntil
+  expect([await behindUntil(-1_000), await behindUntil(1_000)]).toEqual([new Date(UNIX_MS).toISOString(), undefined])
+})

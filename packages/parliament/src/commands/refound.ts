@@ -2,7 +2,7 @@ import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
-import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
+import { howToStart, warnOfOtherRoll, warnOfSlowClock } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
@@ -67,6 +67,7 @@ export const refound = command({
       { parliament, decree, priests: refounded.priests, from, running, unreached, leases, accounts },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
+        ...(from.damage ?? []).map((what) => `Damage in ${what}.`),
         ...missingText(from),
         ...running.map(
           (name) =>
@@ -82,6 +83,7 @@ export const refound = command({
       ].join('\n'),
     )
     warnOfOtherRoll(refounded, charter)
+    warnOfSlowClock(refounded)
     return EXIT.DONE
   },
 })
@@ -103,7 +105,11 @@ function missingText({ decree, isMajority, lacking, uncertain, missing }: Refoun
   if (isMajority)
     return ['These are the ledgers of a majority: nothing is missing, unless one of the folders is an old copy.']
   return [
-    ...(missing.length === 0 ? [] : [`Missing: decrees ${numbers(missing)}, which none of these ledgers holds.`]),
+    ...(missing.length === 0
+      ? []
+      : [
+          `Missing: decrees ${numbers(missing)}. None of these ledgers holds them, or they had no effect without an earlier one. Later writes may have had other results than their clients were told.`,
+        ]),
     ...(uncertain.length === 0
       ? []
       : [`Uncertain: decrees ${numbers(uncertain)}. Votes for them were found; others may have passed instead.`]),

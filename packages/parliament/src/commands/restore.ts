@@ -4,7 +4,7 @@ import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { readBackupName } from '../output/backup-folder.js'
 import { latestBackupIn } from '../output/choose-backup.js'
-import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
+import { howToStart, warnOfOtherRoll, warnOfSlowClock } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
@@ -85,6 +85,7 @@ export const restore = command({
       ].join('\n'),
     )
     warnOfOtherRoll(restored, charter)
+    warnOfSlowClock(restored)
     return EXIT.DONE
   },
 })
