@@ -2,15 +2,7 @@ import { join } from 'node:path'
 import { ATTACHED_LEVEL, FIRST_LEVEL, isBuiltInLaw, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import { Messenger, type TlsCertificates, type TlsNetwork, warnOfIgnored } from '@paxon/messenger'
-import {
-  type Founding,
-  type Identity,
-  type LedgerRecord,
-  type Name,
-  nameOf,
-  type PeerMet,
-  rollbackReason,
-} from '@paxon/synod'
+import { type Founding, type Identity, type LedgerRecord, type Name, nameOf, rollbackReason } from '@paxon/synod'
 import {
   CLOSE,
   checkMs,
@@ -138,10 +130,10 @@ export class Priest {
    */
   private loadedAt: number | null = null
   /**
-   * A peer's handshake that proved our ledger to be an old copy, and arrived while the ledger was still being replayed.
-   * It is saved for the protocol core, which must see it before voting, even if that peer has disconnected by then.
+   * Why the ledger with this birth is an old copy, by a handshake that arrived while there was no protocol core. The core
+   * must learn that before it votes, even if that peer is gone by then, or the ledger was reopened for a snapshot.
    */
-  private rollbackNoticed: PeerMet | null = null
+  private rollbackNoticed: { readonly birth: Identity['birth']; readonly why: string } | null = null
   /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */
   private parts: Parts | null = null
   private member: Member | null = null
@@ -328,7 +320,6 @@ export class Priest {
   private ledgerOpened(ledger: Ledger | null): void {
     if (this.state === 'ended') return ledger?.abandon()
     this.parts = ledger === null ? null : this.partsOf(ledger)
-    this.rollbackNoticed = null
     if (this.parts === null || this.state === 'leaving') this.close()
     else this.start(this.parts)
   }
@@ -668,7 +659,8 @@ export class Priest {
       (entered) => {
         if (entered instanceof Error) return this.broken(entered)
         this.member = entered
-        if (this.rollbackNoticed !== null) entered.loop.post(this.rollbackNoticed)
+        const noticed = this.rollbackNoticed
+        if (noticed?.birth === ledger.opened.me.birth) entered.loop.post({ type: 'Doubt', why: noticed.why })
         // Some peers connected before the protocol core existed. Give it their handshakes now, since they will not send
         // new ones.
         for (const hello of messenger.incomingHellos) this.peerMet(parts, hello, true)
@@ -722,7 +714,10 @@ export class Priest {
     this.door.clients.olderSecrets.met(hello.name)
     const event = peerMetEvent(hello, { opened: ledger.opened, life: this.life }, hasDialled)
     if (this.member !== null) this.member.loop.post(event)
-    else if (rollbackReason(event, ledger.opened.batch, ledger.opened.batch) !== null) this.rollbackNoticed = event
+    else {
+      const why = rollbackReason(event, ledger.opened.batch, ledger.opened.batch)
+      if (why !== null) this.rollbackNoticed = { birth: ledger.opened.me.birth, why }
+    }
     this.member?.ownLaw?.peerMet(hello)
     if (hasDialled) this.member?.requestTable.peerReturned(hello.name)
     this.member?.sendDigests(hello.name)

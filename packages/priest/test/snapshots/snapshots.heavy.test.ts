@@ -234,6 +234,34 @@ test('a priest whose snapshots are damaged after its ledger was cut gets one fro
   expect(await read(island, follower, 'k7')).toMatchObject({ value: 'x'.repeat(500) })
 })
 
+test('an old copy that is noticed while it waits for a snapshot does not vote once the witness is gone', async () => {
+  const island = await foundedWithSmallWindow()
+  const { president, follower } = island
+  const writer = await Writer.at(island, president)
+  await untilCut(island, writer, hosts(island))
+  const [third] = hosts(island).filter((host) => host !== president && host !== follower) as [Host]
+  third.kill()
+  follower.kill()
+  const copy = follower.copy()
+  void follower.start(OFTEN)
+  await writer.write(1)
+  follower.kill()
+  follower.restore(copy)
+  damageSnapshots(follower)
+  void follower.start(OFTEN)
+  await island.until(() => logged(follower, 'no snapshot').length > 0)
+  // The president shakes hands, and dies before its snapshot is on the follower's disk.
+  follower.syncMs = () => 2_000
+  await island.pass(1_000)
+  president.kill()
+  follower.syncMs = () => 1
+  void third.start(OFTEN)
+  await island.pass(10_000)
+  expect(logged(follower, 'no snapshot')).toHaveLength(1)
+  expect(logged(follower, 'in doubt')).toHaveLength(1)
+  expect(follower.status.state).not.toBe('legislator')
+})
+
 test('where all snapshots are damaged after ledgers were cut, each priest says what it waits for', async () => {
   const island = await foundedWithSmallWindow()
   const writer = await Writer.at(island, island.president)
