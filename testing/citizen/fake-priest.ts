@@ -1,4 +1,4 @@
-import { encodeEnvelope, isRenewal, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
+import { encodeEnvelope, firstStateOf, isRenewal, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
 import { type Connection, type Listener, MemoryNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
   CITIZEN_VERSIONS,
@@ -41,6 +41,11 @@ export class FakeParliament {
   constructor(id = 'a'.repeat(32), level = 3) {
     this.#book = new LawExecutor(recordingLaw(this.executed), { seats: [], alpha: 1, level })
     this.id = id
+  }
+
+  /** Takes the present state of `old`, as a restore from a backup does: without sessions, and with far higher numbers. */
+  restore(old: FakeParliament): void {
+    this.#book.restore(firstStateOf(old.#book.snapshot(), { number: 1.8e9 * 2 ** 21, seats: [] }).snapshot)
   }
 
   /** Ends leases. */

@@ -1,5 +1,6 @@
 import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 import type { CallOptions } from './options.js'
+import { PREMISES, type Premises, premisesOf } from './premises.js'
 
 // A call such as `update` takes several steps within one deadline. Each step is a call whose deadline is the remaining
 // time.
@@ -13,6 +14,7 @@ export interface StepOptions extends CallOptions {
   readonly [SPARE_MS]?: number
   readonly [IS_VITAL]?: true
   readonly [WHOLE_MS]?: number | undefined
+  readonly [PREMISES]?: Premises
 }
 
 /**
@@ -24,6 +26,7 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
   failFast: whole.failFast,
   deadlineMs: Math.min(Math.max(1, leftMs), DEADLINE_MS_MAX),
   [WHOLE_MS]: whole[WHOLE_MS] ?? whole.deadlineMs,
+  [PREMISES]: premisesOf(whole),
 })
 
 /** Returns the deadline of the call that a step belongs to; undefined if `options` are not a step's. */
@@ -51,5 +54,6 @@ export function limitsIn(options: StepOptions = {}): StepOptions {
     deadlineMs: options.deadlineMs,
     failFast: options.failFast,
     [WHOLE_MS]: options[WHOLE_MS],
+    [PREMISES]: premisesOf(options),
   }
 }

@@ -88,6 +88,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)
+  lastSeen.onForgotten(() => leases.parliamentReplaced())
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
   const ofKeys = { turns: new Turns(clock), plainTurns: new Turns(clock), onceQueues: new OnceQueues(clock) }

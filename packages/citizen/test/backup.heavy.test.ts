@@ -28,22 +28,16 @@ describe('with the option followRestore, a citizen goes on with the parliament t
 
   test('a registration whose lease is in the backup replaces the older value there', async () => {
     const world = new World()
-    const priest = (name: string, of: FakeParliament) =>
-      Object.assign(new FakePriest(world, name, of), { script: serving })
-    const [alpha, twin] = [
-      priest('alpha', new FakeParliament(undefined, 4)),
-      priest('twin', new FakeParliament(OTHER, 4)),
-    ]
-    const [citizen, inBackup] = [world.citizen({ at: alpha.url, followRestore: true }), world.citizen({ at: twin.url })]
+    const priest = (of: FakeParliament) => new FakePriest(world, 'alpha', of, { script: serving })
+    const [alpha, restored] = [priest(new FakeParliament(undefined, 4)), new FakeParliament(OTHER, 4)]
+    const citizen = world.citizen({ at: alpha.url, followRestore: true })
     const registration = await world.until(citizen.register('a', 'old'))
-    await world.until(inBackup.register('a', 'old'))
-    inBackup.close()
+    restored.restore(alpha.parliament)
     await world.until(registration.set('new'))
     const { lease } = await world.until(citizen.get('a'))
     alpha.kill()
     await world.pass(0)
-    for (let number = 1; number < 10; number++) twin.parliament.pass()
-    priest('alpha', twin.parliament)
+    priest(restored)
     await world.pass(5_000)
     expect(await world.until(citizen.get('a'))).toMatchObject({ value: 'new', lease: lease ?? 'none' })
   })

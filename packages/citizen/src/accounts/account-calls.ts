@@ -29,6 +29,7 @@ import {
 import type { RollReply } from '../calls/call.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Parts } from '../parts.js'
+import { Premise } from '../premises.js'
 import type { Account, AccountSettings, Accounts, FinishRotationOptions } from './accounts.js'
 import { doubtsAbout, usesOf } from './older-secret.js'
 import { type Survey, survey } from './survey.js'
@@ -95,6 +96,7 @@ class AccountCall {
   readonly #parts: Parts
   readonly #options: CallOptions | undefined
   readonly #deadlineMs: number
+  readonly #premises = [new Premise('WRONG_PARLIAMENT')]
   #deadlineAt: number
   /** The address of each present priest, by name, as of the last answer. */
   #priests: ReadonlyMap<string, string> = new Map()
@@ -240,6 +242,7 @@ class AccountCall {
       signal: this.#options?.signal,
       deadlineMs: Math.max(1, this.#deadlineAt - search.clock.now()),
       wholeMs: this.#deadlineMs,
+      premises: this.#premises,
     }
     const reply = await calls.govern({ type: 'accounts', ...definedOf({ change }) }, limits)
     this.#priests = new Map(Object.entries(reply.priests).map(([name, url]) => [name, search.book.dialledAs(url)]))

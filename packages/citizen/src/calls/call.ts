@@ -18,6 +18,7 @@ import { RELEASES_ROOM } from '../defaults-and-limits.js'
 import type { Withdrawal } from '../errors.js'
 import { AFTER_RESET } from '../errors.js'
 import type { Moment } from '../moment.js'
+import type { Premises } from '../premises.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { CallEvent } from './call-events.js'
 
@@ -190,6 +191,8 @@ export class Call {
    * check. Such calls do not queue behind the program's reads.
    */
   isVital = false
+  /** What the request rests on. It is not sent once one of these is void. */
+  premises: Premises = undefined
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
   /**
@@ -232,6 +235,11 @@ export class Call {
   get ending(): ParliamentError | null {
     if (this.withdrawal === null || this.state.at === 'priest') return null
     return this.isVital && this.lastError?.reason !== 'account-limit' ? null : this.withdrawal.errorWith(this.outcome)
+  }
+
+  /** The error with which to fail a call that rests on a former parliament, or null. */
+  get outdated(): ParliamentError | null {
+    return this.premises?.find(({ isVoid }) => isVoid)?.errorWith(this.outcome) ?? null
   }
 
   /** Whether the call requests a decree with an effect that the caller can see. */

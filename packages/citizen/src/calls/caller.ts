@@ -10,6 +10,7 @@ import { noteWrite } from '../keys/plain-reads.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import { type LawMode, setLawMode } from '../pause-law.js'
+import { type Eras, Premise, premisesOf } from '../premises.js'
 import { type ChangeRollOptions, ROLL_CHANGE_MS, RollCall, type RollStatus, type RollWish } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import { newCall } from '../yielding.js'
@@ -69,7 +70,7 @@ export class Caller implements LawCalls {
 
   readonly limitSince = (time: number): ParliamentError | null => this.pending.limit.since(time)
 
-  readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
+  readonly eras = (): Eras => this.#environment.lastSeen.eras
 
   /** Sends a petition. Not `async`, because the extra promise would cost as much as the rest of the call. */
   readonly petition = <T>(
@@ -153,8 +154,9 @@ export class Caller implements LawCalls {
   aboutRoll(options: CallOptions | undefined, defaultMs?: number): RollCall {
     const { signal, deadlineMs } = this.#limits(options)
     this.checkTouch(options)
+    const premises = [new Premise('WRONG_PARLIAMENT')]
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
-      this.govern(request, { signal, deadlineMs: leftMs, wholeMs })
+      this.govern(request, { signal, deadlineMs: leftMs, wholeMs, premises })
     return new RollCall(ask, this.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
   }
 
@@ -184,6 +186,7 @@ export class Caller implements LawCalls {
   }
 
   #savingCalls(method: string, options?: CallOptions, pending = this.pending): BackupCalls {
+    const premises = [new Premise('WRONG_PARLIAMENT')]
     return {
       status: () => {
         checkCall(method, options)
@@ -193,7 +196,7 @@ export class Caller implements LawCalls {
       call: (build, leastMs = 0) =>
         newCall(this.clock, (done, fail) => {
           const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
-          pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
+          pending.add(build(done), { ...this.#limits({ ...options, deadlineMs }), premises }, fail)
         }),
     }
   }
@@ -211,6 +214,7 @@ export class Caller implements LawCalls {
       wholeMs: wholeMsOf(options),
       isVital: isVital(options),
       spareMs: spareMsOf(options),
+      premises: premisesOf(options),
       failFast: options.failFast ?? this.#defaultLimits.failFast,
     }
   }

@@ -26,6 +26,7 @@ import {
 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
+import type { Eras } from '../premises.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Answer, Numbered } from './call.js'
 
@@ -49,8 +50,8 @@ export interface LawCalls {
   times(): Times
   /** If the account's rate limit has delayed any write since `time`, returns its latest refusal; otherwise null. */
   limitSince(time: number): ParliamentError | null
-  /** Aborts when the citizen switches to another parliament, as `followRestore` allows. */
-  parliamentSignal(): AbortSignal
+  /** The present eras, which end when the citizen switches to another parliament, as `followRestore` allows. */
+  eras(): Eras
 }
 
 /** A key's value and version. In TypeScript, checking either one for null narrows both. */

@@ -30,6 +30,7 @@ import {
   Withdrawal,
 } from '../errors.js'
 import { momentOf } from '../moment.js'
+import type { Premises } from '../premises.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import { type Answer, Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
@@ -51,6 +52,7 @@ export interface CallLimits {
   readonly isVital?: boolean
   readonly spareMs?: number | undefined
   readonly failFast?: boolean | undefined
+  readonly premises?: Premises
 }
 
 /** The citizen's watches, which use the same connection as its calls. */
@@ -95,7 +97,6 @@ export class PendingCalls implements LinkOwner {
   /** The call that opens the next session. */
   #sessionCall: Call | null = null
   #onSettled: (() => void) | null = null
-  #parliament = new AbortController()
   #lastId = 0
   #isSendingDue = false
   #isClosed = false
@@ -111,10 +112,6 @@ export class PendingCalls implements LinkOwner {
     )
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
-  }
-
-  get parliamentSignal(): AbortSignal {
-    return this.#parliament.signal
   }
 
   hasCalls(): boolean {
@@ -149,6 +146,7 @@ export class PendingCalls implements LinkOwner {
     const call = this.#register(operation, deadlineMs, fail)
     call.event = event
     call.wholeMs = wholeMs
+    call.premises = limits.premises
     call.spareMs = limits.spareMs ?? 0
     call.isVital = limits.isVital === true
     if (signal !== undefined) call.stopListening = onAbort(signal, () => this.#aborted(call, signal))
@@ -269,16 +267,14 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Switches to another parliament, as after a restore. Petitions that were already sent fail instead of being retried:
+   * Switches to another parliament, as after a restore. Writes that were already sent fail instead of being retried:
    * the backup may include their effect, and a retry would then apply them twice.
    */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null
     for (const call of this.#byId.values())
-      if (call.petitionId === null) call.forgetSeen()
+      if (call.petitionId === null && call.outcome === 'none') call.forgetSeen()
       else this.#fail(call, new ParliamentError(code, message, call.outcome))
-    this.#parliament.abort()
-    this.#parliament = new AbortController()
     this.#sendSoon()
   }
 
@@ -389,6 +385,7 @@ export class PendingCalls implements LinkOwner {
       connection.gotOwnPage(body, 'keep' in operation.pages)
     if (call.needsMajority) {
       const now = this.#options.clock.now()
+      this.#options.lastSeen.confirmed(decree)
       this.link.touch.answered({ id, asOf: call.started, decree }, now)
       this.link.served(connection, by, call.spareMs > 0 ? 0 : 1 + Math.floor(body.length / LARGE_FRAME_BYTES), now)
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
@@ -400,6 +397,12 @@ export class PendingCalls implements LinkOwner {
       this.#retryLater(call, behindError(by, decree, operation.seen))
       this.link.refused(connection, 'BEHIND', { needsMajority: call.needsMajority })
       return
+    }
+    if (call.premises !== undefined) {
+      // This very answer may have shown that the parliament is newly founded.
+      const outdated = call.isWrite ? null : call.outdated
+      if (outdated !== null) return this.#fail(call, outdated)
+      for (const premise of call.premises) premise.era ??= this.#options.lastSeen.eras.parliament
     }
     this.#settle(call)
     const error =

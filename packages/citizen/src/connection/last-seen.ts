@@ -1,4 +1,11 @@
 import type { ParliamentError } from '@paxon/wire'
+import type { Eras } from '../premises.js'
+
+/**
+ * A restored parliament numbers its decrees from the Unix time in seconds times 2²¹, which has been above this since
+ * 1987. A founded one begins at 1, and never gets this far.
+ */
+const RESTORED_FROM = 2 ** 50
 
 /**
  * Tracks the parliament's id and the highest decree number in any answer, so that reads never go back in time (section
@@ -7,6 +14,9 @@ import type { ParliamentError } from '@paxon/wire'
 export class LastSeen {
   #parliament: string | null
   #decree = 0
+  #eras: Eras = { parliament: { isOver: false }, lineage: { isOver: false } }
+  /** Whether the citizen has switched parliaments, and no majority has answered since. */
+  #isLineageUnknown = false
   readonly #listeners = new Set<(why: ParliamentError) => void>()
 
   /** @param parliament the id of the only parliament to accept; null to adopt the first one that answers */
@@ -24,6 +34,10 @@ export class LastSeen {
     return this.#decree
   }
 
+  get eras(): Eras {
+    return this.#eras
+  }
+
   /**
    * Whether a priest of `parliament` may be used. Until the citizen knows its parliament, every priest is accepted,
    * even one that reports no parliament (null).
@@ -38,10 +52,27 @@ export class LastSeen {
     if (decree > this.#decree) this.#decree = decree
   }
 
+  /**
+   * Records an answer from a majority. After a switch, its number tells a restored parliament from a founded one. No
+   * petition is sent before then, since it needs the answer that opens its session.
+   */
+  confirmed(decree: number): void {
+    if (!this.#isLineageUnknown) return
+    this.#isLineageUnknown = false
+    if (decree < RESTORED_FROM) this.#end('lineage')
+  }
+
+  #end(era: keyof Eras): void {
+    this.#eras[era].isOver = true
+    this.#eras = { ...this.#eras, [era]: { isOver: false } }
+  }
+
   /** Resets after the parliament was replaced, so that the next one to answer is adopted. */
   forget(why: ParliamentError): void {
     this.#parliament = null
     this.#decree = 0
+    this.#isLineageUnknown = true
+    this.#end('parliament')
     for (const listener of this.#listeners) listener(why)
   }
 

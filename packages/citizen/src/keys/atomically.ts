@@ -2,6 +2,7 @@ import { warn } from '@paxon/messenger'
 import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
 import { checkFunction } from '../options.js'
+import type { Era } from '../premises.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
 import { PlainReads } from './plain-reads.js'
@@ -42,19 +43,24 @@ export async function atomically<T>(
   options?: AtomicallyOptions,
 ): Promise<T> {
   checkFunction('The work of atomically', work)
-  const ending = await new AtomicCall(parts, options).run(work)
-  if ('error' in ending) throw ending.error
-  return ending.result
+  const { fence } = termsOf('atomically', options)
+  const budget = new TimeBudget(parts, options)
+  return await budget.inOneParliament(async (era) => {
+    const ending = await new AtomicCall(parts, fence, budget, era).run(work)
+    if ('error' in ending) throw ending.error
+    return ending.result
+  })
 }
 
 /**
- * One call of `atomically`. To avoid conflicts, a citizen's calls that write the same key wait in a queue for that key.
- * This call joins the queues after the first run of its function, which reveals the keys.
+ * One call of `atomically`, in one parliament. To avoid conflicts, a citizen's calls that write the same key wait in a
+ * queue for that key. This call joins the queues after the first run of its function, which reveals the keys.
  */
 class AtomicCall {
   readonly #parts: UpdateParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
+  readonly #era: Era
   readonly #plainReads: PlainReads
   #turn: Turn | undefined
   /**
@@ -71,10 +77,11 @@ class AtomicCall {
   #known: States = new Map()
   #longestRunMs = 0
 
-  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
-    this.#fence = termsOf('atomically', options).fence
+  constructor(parts: UpdateParts, fence: Fence, budget: TimeBudget, era: Era) {
+    this.#fence = fence
+    this.#era = era
     this.#parts = parts
-    this.#budget = new TimeBudget(parts, options)
+    this.#budget = budget
     this.#plainReads = new PlainReads(parts)
   }
 
@@ -236,7 +243,7 @@ class AtomicCall {
     const plain = keys.filter((key) => this.#plainReads.hasAdopted(key))
     this.#txKeys = keys.filter((key) => !plain.includes(key))
     if (plain.length > 0 && this.#plainTurn === undefined) {
-      this.#plainTurn = this.#parts.plainTurns.enter(plain)
+      this.#plainTurn = this.#parts.plainTurns.enter(plain, this.#era)
       const { backlog } = this.#parts.turns
       for (const key of this.#txKeys) backlog.add(key)
       try {
@@ -246,7 +253,7 @@ class AtomicCall {
       }
     }
     const wanted = this.#txKeys.length > 0 ? this.#txKeys : plain
-    this.#turn = this.#parts.turns.enter(wanted)
+    this.#turn = this.#parts.turns.enter(wanted, this.#era)
     await this.#awaitTurn(this.#turn, wanted)
   }
 

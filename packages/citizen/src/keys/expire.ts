@@ -3,6 +3,7 @@ import { type Stored, storedIn } from '../calls/law-calls.js'
 import { checkHeld, type WriteOptions } from './fence.js'
 import { get } from './get-and-delete.js'
 import { TimeBudget } from './time-budget.js'
+import type { Turn } from './turns.js'
 import type { Updated, UpdateParts } from './updates.js'
 import { type Lifetime, tryWrite, unchanged } from './write.js'
 import { termsOf } from './write-options.js'
@@ -37,8 +38,7 @@ export async function expire(
   if (options?.ttlMs === undefined) throw badRequest(`expire has no ttlMs: ${FORM}.`)
   const budget = new TimeBudget(parts, options)
   const read = () => get(parts.calls, key, budget.rest())
-  const turn = parts.turns.enter([key])
-  try {
+  const expireIn = async (turn: Turn): Promise<Updated> => {
     if (!turn.hasBegun()) {
       // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
       // cause. Without it, the caller would only see a timeout in the queue.
@@ -70,7 +70,9 @@ export async function expire(
       }
       await budget.collided(key)
     }
-  } finally {
-    turn.leave()
   }
+  return await budget.inOneParliament((era) => {
+    const turn = parts.turns.enter([key], era)
+    return expireIn(turn).finally(turn.leave)
+  })
 }

@@ -5,6 +5,7 @@ import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
 import { HELD_VIEW } from '../internal-options.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { Premise, restingOn } from '../premises.js'
 import { keepingView } from './kept-view.js'
 
 /** A key with its value. */
@@ -91,7 +92,28 @@ function checkListOptions(call: string, options: PageOptions, names: OptionNames
 export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
   checkListOptions('page', options, OF_PAGE)
-  return await readPage(ask, what, options)
+  const premise = premiseOfCursor(ask, options)
+  const found = await readPage(ask, what, restingOn(options, [premise]))
+  if (found.next !== null) rememberCursor(ask, found.next, premise)
+  return found
+}
+
+/**
+ * The premises of the latest cursors that `page` has returned, for each citizen. A cursor cannot name its parliament,
+ * since clients of earlier releases must be able to read it.
+ */
+const cursors = new WeakMap<ListInquiry, Map<string, Premise>>()
+const CURSORS_MAX = 256
+
+const premiseOfCursor = (ask: ListInquiry, { after = '' }: PageOptions): Premise =>
+  cursors.get(ask)?.get(after) ?? new Premise('STATE_GONE')
+
+function rememberCursor(ask: ListInquiry, next: string, premise: Premise): void {
+  const known = cursors.get(ask) ?? new Map<string, Premise>()
+  known.delete(next)
+  cursors.set(ask, known.set(next, premise))
+  const [oldest = ''] = known.keys()
+  if (known.size > CURSORS_MAX) known.delete(oldest)
 }
 
 /** Reads one page without checking the arguments. @param room the maximum bytes of a later page */
@@ -203,5 +225,5 @@ async function* listEntries(
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)
-  return listEntries(reader, what, { ...options })
+  return listEntries(reader, what, restingOn(options, [premiseOfCursor(reader.list, options)]))
 }

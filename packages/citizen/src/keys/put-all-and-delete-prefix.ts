@@ -5,6 +5,7 @@ import { needsAttaching } from '../calls/body-forms.js'
 import { checkKeys, checkText, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { type NotingOptions, OWN_WRITES } from '../plans/own-writes.js'
+import { Premise, restingOn } from '../premises.js'
 import { refuseLock, type WriteOptions } from './fence.js'
 import { transact } from './transactions.js'
 import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.js'
@@ -68,7 +69,8 @@ export async function writeAll(
     fence,
   })
   const { all, bulky } = checkedEntries(entries, writeOf)
-  const limits = limitsIn(options)
+  // Stop after a switch to another parliament, which may lack the keys that are written so far.
+  const limits = restingOn(limitsIn(options), [new Premise('WRONG_PARLIAMENT')])
   const failures: unknown[] = []
   const underWay = { writes: 0, chars: 0 }
   const result = { decree: 0, written: 0, skipped: 0 }

@@ -5,6 +5,7 @@ import { onAbort } from '../calls/sending-and-retries.js'
 import { limitsIn, type StepOptions, stepOf, wholeMsOf } from '../deadline.js'
 import { abortedError } from '../errors.js'
 import type { CallOptions } from '../options.js'
+import { type Era, Premise, restingOn } from '../premises.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import type { Turn } from './turns.js'
 
@@ -31,7 +32,7 @@ export interface BudgetParts {
 export class TimeBudget {
   readonly spareUntil: number
   readonly #parts: BudgetParts
-  readonly #limits: StepOptions & { readonly deadlineMs: number }
+  #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
   /** If the account's rate limit has delayed any write since this time, timeout errors name it as the cause. */
   readonly #slowedFrom: number
@@ -55,6 +56,26 @@ export class TimeBudget {
     this.#endsAt = now + deadlineMs
     this.#waitsUntil = now + WAITS_UNTIL * deadlineMs
     this.spareUntil = now + SPARE_UNTIL * deadlineMs
+  }
+
+  /**
+   * Runs the steps of a call that writes what it computes from its reads. All requests with `rest()` go to one
+   * parliament. If the citizen switches to another and nothing was written, `steps` begins again there.
+   */
+  async inOneParliament<T>(steps: (parliament: Era) => Promise<T>): Promise<T> {
+    const { calls, clock } = this.#parts
+    const given = this.#limits
+    for (;;) {
+      const { parliament } = calls.eras()
+      this.#limits = restingOn(given, [new Premise('WRONG_PARLIAMENT', parliament)])
+      try {
+        return await steps(parliament)
+      } catch (error) {
+        const mayHaveWritten = error instanceof ParliamentError && error.outcome === 'unknown'
+        if (!parliament.isOver || mayHaveWritten || given.signal?.aborted || clock.now() >= this.#waitsUntil)
+          throw error
+      }
+    }
   }
 
   /** Returns the next request's options, with the remaining time. */

@@ -11,7 +11,9 @@ import {
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
+import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
+import { joined, type Premises, premisesOf, restingOn } from '../premises.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
 import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
@@ -142,7 +144,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
       fence = termsOf('transact', options).fence
       return bodyOf(given, fence)
     },
-    options,
+    withLeasesOf(given, options),
     ({ decree, body }) => {
       const { ok, results } = decode(readTransactAnswer, body, 'unknown')
       return { ok, decree, results } as unknown as Transacted<Then, Else>
@@ -156,6 +158,17 @@ export function transact<const Then extends readonly TransactStep[], const Else 
     await checkHeld(calls, fence, restOf(calls, options, begunAt))
     return passed
   })
+}
+
+/** Adds the premises of the leases in the steps, which are not validated yet, to the options. */
+function withLeasesOf(
+  given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>,
+  options?: WriteOptions,
+) {
+  let premises: Premises
+  for (const steps of [given?.then, given?.else])
+    if (Array.isArray(steps)) for (const step of steps) premises = joined(premises, premisesOf(step))
+  return premises === undefined ? options : restingOn(limitsIn(options ?? {}), premises)
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Clock } from '@paxon/messenger'
+import type { Era } from '../premises.js'
 import { Backlog } from './backlog.js'
 import { Chain, type KeyState, type SentWrite } from './chains.js'
 
@@ -72,8 +73,8 @@ interface Queue {
  */
 export class Turns {
   readonly backlog = new Backlog()
-  /** The non-empty queues, by key. */
-  readonly #queues = new Map<string, Queue>()
+  /** The non-empty queues, by key. Each parliament has its own, since a queue hands values on to its later calls. */
+  readonly #queues = new WeakMap<Era, Map<string, Queue>>()
   readonly #clock: Clock
 
   constructor(clock: Clock) {
@@ -81,8 +82,10 @@ export class Turns {
   }
 
   /** Enters the queues of all `keys` in one step, so calls have the same order in each and cannot deadlock. */
-  enter(keys: readonly string[]): Turn {
-    const places = new Map([...new Set(keys)].map((key, i) => [key, this.#placeFor(key, i === 0)]))
+  enter(keys: readonly string[], parliament: Era): Turn {
+    const queues = this.#queues.get(parliament) ?? new Map<string, Queue>()
+    this.#queues.set(parliament, queues)
+    const places = new Map([...new Set(keys)].map((key, i) => [key, this.#placeFor(queues, key, i === 0)]))
     const all = [...places.values()]
     return {
       begun: Promise.all(all.map(({ begun }) => begun)),
@@ -110,19 +113,19 @@ export class Turns {
           extendChain(place.queue)
         }),
       leave: () => {
-        for (const [key, place] of places) this.#leave(key, place)
+        for (const [key, place] of places) this.#leave(queues, key, place)
       },
     }
   }
 
-  #placeFor(key: string, countsTurns: boolean): Place {
-    const queue: Queue = this.#queues.get(key) ?? {
+  #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): Place {
+    const queue: Queue = queues.get(key) ?? {
       places: new Set(),
       entered: 0,
       begunAt: this.#clock.now(),
       chain: null,
     }
-    this.#queues.set(key, queue)
+    queues.set(key, queue)
     let begin = () => {}
     const begun = new Promise<void>((resolve) => {
       begin = resolve
@@ -134,7 +137,7 @@ export class Turns {
     return place
   }
 
-  #leave(key: string, place: Place): void {
+  #leave(queues: Map<string, Queue>, key: string, place: Place): void {
     const { queue } = place
     if (isFirst(place)) {
       const now = this.#clock.now()
@@ -145,7 +148,7 @@ export class Turns {
     this.backlog.remove(key)
     place.begin()
     const next = firstOf(queue)
-    if (next === undefined) return void this.#queues.delete(key)
+    if (next === undefined) return void queues.delete(key)
     if (queue.chain?.has(next) === false) {
       next.readsAnew ||= queue.chain.hasFollowers
       queue.chain = null

@@ -3,6 +3,7 @@ import { badRequest, isThenable, nameValue, type ParliamentError, quoted } from 
 import { type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
 import { UNCHAINED_MS } from '../defaults-and-limits.js'
 import type { CallOptions } from '../options.js'
+import type { Era } from '../premises.js'
 import type { Ending } from './attempt.js'
 import { type Basis, SentWrite } from './chains.js'
 import { checkHeld, type Fence } from './fence.js'
@@ -49,10 +50,28 @@ export async function update(
   change: Change,
   options?: UpdateOptions,
 ): Promise<Updated> {
-  return await new UpdateCall(parts, key, change, options).run()
+  const { lifetime, fence } = termsOf('update', options)
+  const { keepLease } = options ?? {}
+  if (keepLease !== undefined && typeof keepLease !== 'boolean')
+    throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
+  if (keepLease && lifetime.kind === 'lease') throw badRequest('update has both lease and keepLease: give one.')
+  const budget = new TimeBudget(parts, options, UNCHAINED_MS)
+  checkChange(change)
+  noteWrite(key)
+  const order = { key, change, keepLease, lifetime, fence }
+  return await budget.inOneParliament((era) => new UpdateCall(parts, order, budget, era).run())
 }
 
-/** One call of `update`. */
+/** The checked arguments of `update`. */
+interface Order {
+  readonly key: string
+  readonly change: Change
+  readonly keepLease: boolean | undefined
+  readonly lifetime: Lifetime
+  readonly fence: Fence
+}
+
+/** One call of `update`, in one parliament. */
 class UpdateCall {
   readonly #calls: UpdateParts['calls']
   readonly #key: string
@@ -69,15 +88,9 @@ class UpdateCall {
    */
   #lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
 
-  /** Enters the queue of the key, which `run` leaves. @throws ParliamentError BAD_REQUEST */
-  constructor(parts: UpdateParts, key: string, change: Change, options: UpdateOptions | undefined) {
-    const { lifetime, fence } = termsOf('update', options)
-    const { keepLease } = options ?? {}
-    if (keepLease !== undefined && typeof keepLease !== 'boolean')
-      throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
-    if (keepLease && lifetime.kind === 'lease') throw badRequest('update has both lease and keepLease: give one.')
-    this.#budget = new TimeBudget(parts, options, UNCHAINED_MS)
-    checkChange(change)
+  /** Enters the queue of the key, which `run` leaves. */
+  constructor(parts: UpdateParts, { key, change, keepLease, lifetime, fence }: Order, budget: TimeBudget, era: Era) {
+    this.#budget = budget
     this.#calls = parts.calls
     this.#key = key
     this.#change = change
@@ -85,8 +98,7 @@ class UpdateCall {
     this.#lease = lifetime.kind === 'lease' ? lifetime.lease : undefined
     this.#keepLease = keepLease
     this.#fence = fence
-    this.#turn = parts.turns.enter([key])
-    noteWrite(key)
+    this.#turn = parts.turns.enter([key], era)
   }
 
   async run(): Promise<Updated> {

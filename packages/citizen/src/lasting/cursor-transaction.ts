@@ -26,7 +26,10 @@ export interface Term {
   readonly parts: Parts
   readonly order: Order
   readonly lock: OwnLock
-  /** Request options, whose signal aborts with the lock's. */
+  /**
+   * Request options, whose signal aborts with the lock's. No lock outlives a switch to another parliament, so nothing
+   * that a term has read is committed there.
+   */
   readonly limits: AttemptLimits
   /** How many commits have failed since the last one passed. */
   failures: number
@@ -45,7 +48,6 @@ export class CursorTransaction {
   hasThrown = false
   readonly #term: Term
   readonly #cursor: string
-  readonly #parliament: AbortSignal
   #leaveTurn = () => {}
   /** Whether a commit was sent and got no answer. */
   #mayHavePassed = false
@@ -55,7 +57,6 @@ export class CursorTransaction {
     const { parts, order, limits } = term
     this.#term = term
     this.#cursor = cursor
-    this.#parliament = parts.calls.parliamentSignal()
     this.tx = new Attempt((key) => readState(parts, key, limits), 1, {
       name: 'consume',
       ownSteps: OWN_STEPS,
@@ -74,7 +75,7 @@ export class CursorTransaction {
     const { parts, order, limits } = this.#term
     const [key] = contended
     if (key !== undefined) {
-      const turn = parts.turns.enter(contended)
+      const turn = parts.turns.enter(contended, parts.calls.eras().parliament)
       this.#leaveTurn = turn.leave
       await new TimeBudget(parts, limits).awaitTurn(turn.begun, key)
       const stopTimer = parts.clock.after(TURN_MS, turn.leave)
@@ -146,7 +147,7 @@ export class CursorTransaction {
     const term = this.#term
     const { parts, order, limits } = term
     const pauseAfter = (error: ParliamentError) => {
-      if (limits.signal.aborted || !mayHeal(error) || this.#parliament.aborted) return null
+      if (limits.signal.aborted || !mayHeal(error)) return null
       // The handler put a key with a lease that has ended, which no retry can fix.
       if (error.code === 'LEASE_ENDED') return null
       const message = `A batch is handled and waits for its commit, which has failed: ${error.message}`
@@ -175,9 +176,6 @@ export class CursorTransaction {
   /** Sends the commit once. @returns null on success, or why it can never succeed */
   async #send(): Promise<ParliamentError | null> {
     const { parts, order, lock, limits } = this.#term
-    // Do not commit if the citizen has switched to a restored parliament. The versions that we read may stand for
-    // different values there.
-    if (this.#parliament.aborted) return movedError(order.name)
     const { reads, writes } = this.tx
     const conditions = [...reads].map(([key, { version }]) => ({ key, version }))
     const then = [...writes].map(([key, put]) => put ?? { delete: key })

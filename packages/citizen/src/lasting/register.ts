@@ -10,6 +10,7 @@ import type { Got } from '../keys/results.js'
 import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
 import { isLease, type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
 import { checkCall } from '../options.js'
+import { type Era, PREMISES, Premise, restingOn } from '../premises.js'
 import { anyOf, settleable, whenAborted } from '../signals.js'
 import type { OpenWatches } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
@@ -120,6 +121,8 @@ class KeptKey {
    *   newer registration.
    */
   #replaces: Writer | 'anybody' = 'anybody'
+  /** The era of the versions and lease ids in `#leases` and `#replaces`. */
+  #lineage: Era
   #hasWritten = false
   #isDisplaced = false
   #wake = () => {}
@@ -129,6 +132,7 @@ class KeptKey {
   constructor(parts: RegisterParts, key: string, options: LastingOptions) {
     this.#parts = parts
     this.#key = key
+    this.#lineage = parts.calls.eras().lineage
     this.#options = { ...options, onError: listenerOf(parts, `The registration of ${quoted(key)}`, options) }
     this.#ttlMs = ttlFrom(parts.calls.times(), options.ttlMs)
   }
@@ -213,9 +217,17 @@ class KeptKey {
   }
 
   /** Writes the key if needed. @returns false on a conflict or a refused value */
-  async #reconcile(lease: KeptLease, limits: AttemptLimits): Promise<boolean> {
-    const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
+  async #reconcile(lease: KeptLease, given: AttemptLimits): Promise<boolean> {
+    const [key, { calls }] = [this.#key, this.#parts]
+    const limits = restingOn(given, [...lease[PREMISES], new Premise('WRONG_PARLIAMENT')])
     const got = await get(calls, key, limits)
+    if (this.#lineage.isOver) {
+      // A newly founded parliament has nothing of ours, so begin as a new registration, unless we were displaced.
+      this.#lineage = calls.eras().lineage
+      this.#leases.clear()
+      this.#replaces = this.#isDisplaced ? { version: null } : 'anybody'
+    }
+    const replaces = this.#replaces
     const isKnown = replaces !== 'anybody' && isOfSameWriter(got, replaces)
     // If the key's version is older than our own last write, the parliament must have been restored from a backup.
     const isRestored = replaces !== 'anybody' && got.version !== null && got.version < (replaces.version ?? 0)

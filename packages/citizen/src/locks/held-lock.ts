@@ -4,6 +4,7 @@ import { ParliamentError } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { LockTakenError } from '../errors.js'
 import { momentOf, msSince } from '../moment.js'
+import { PREMISES, type Premises } from '../premises.js'
 import { type Claim, type KeptLease, LOST_AFTER } from './lease-renewer.js'
 
 /** A lock that this program holds. */
@@ -19,6 +20,7 @@ export interface HeldLock {
    * Aborts when the lock is lost. Stop working then. `signal.reason` is a `ParliamentError` with the cause.
    * - If the lock cannot be renewed, the signal aborts a fifth of `ttlMs` before anybody else can get the lock.
    * - If somebody frees or steals the lock, there is no advance warning: the signal aborts by the next renewal.
+   * - With `followRestore`, it aborts when the citizen switches to another parliament.
    * - In `lead`, it also aborts when the work has ended, with the code `ABORTED`.
    */
   readonly signal: AbortSignal
@@ -134,16 +136,16 @@ export const leaseAgeMs = (held: HeldLock, clock: Clock): number =>
   msSince(OwnLock.placeOf(held as OwnLock).lease.renewedAt, clock)
 
 /**
- * The key under which a lock keeps the function that returns its signal. A private field would not work: reading it
+ * The key under which a lock keeps the function that returns its place. A private field would not work: reading it
  * throws if the program has wrapped the lock in a Proxy.
  */
-const SIGNAL_OF = Symbol('signal')
+const PLACE_OF = Symbol('place')
 
 export class OwnLock implements HeldLock {
   readonly name: string
   readonly token: number
   declare readonly signal: AbortSignal
-  declare readonly [SIGNAL_OF]: () => AbortSignal
+  declare readonly [PLACE_OF]: () => Place
   readonly #place: Place
   #endLimit: (() => void) | null = null
   readonly #release: () => Promise<boolean>
@@ -152,7 +154,7 @@ export class OwnLock implements HeldLock {
   static readonly #SIGNAL = {
     enumerable: true,
     get(this: OwnLock): AbortSignal {
-      return this[SIGNAL_OF]()
+      return this[PLACE_OF]().signal
     },
   }
 
@@ -162,11 +164,15 @@ export class OwnLock implements HeldLock {
     this.token = token
     this.#place = place
     this.#release = release
-    Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
+    Object.defineProperty(this, PLACE_OF, { value: () => place })
     Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
     // Release a stolen lock ourselves. The program may never call `release`, and the lease would then be renewed
     // forever.
     place.onTaken = () => void this.release()
+  }
+
+  get [PREMISES](): Premises {
+    return this[PLACE_OF]().lease.lockPremises
   }
 
   /** Internal helpers are static, to keep them off the lock object that programs receive. */

@@ -1,5 +1,6 @@
 import { limitsIn } from '../deadline.js'
 import { type CallOptions, checkCall } from '../options.js'
+import { PREMISES, type Premise } from '../premises.js'
 import type { LockEvent, OpenWatches } from '../watches/watch.js'
 import type { Place } from './held-lock.js'
 import { checkLockName } from './lock-option-checks.js'
@@ -28,7 +29,8 @@ const ENDED_MAX = 10_000
  */
 export class Leaders {
   readonly #watches: Pick<OpenWatches, 'watchLock'>
-  readonly #ended = new Set<string>()
+  /** This citizen's ended terms, each with its premise. After a new founding, the same numbers can name another term. */
+  readonly #ended = new Map<string, Premise>()
   /** Callbacks that wake the loops waiting for an event. */
   readonly #wakers = new Set<() => void>()
 
@@ -39,7 +41,7 @@ export class Leaders {
   /** Records that this citizen lost or gave up a lock, since the watch may not report that. */
   ended({ name, lease, token }: Place): void {
     if (token === null) return
-    const [oldest = ''] = this.#ended.add(termOf(name, lease.id, token))
+    const [oldest = ''] = this.#ended.set(termOf(name, lease.id, token), lease[PREMISES][0]).keys()
     if (this.#ended.size > ENDED_MAX) this.#ended.delete(oldest)
     for (const wake of this.#wakers) wake()
     this.#wakers.clear()
@@ -64,15 +66,18 @@ export class Leaders {
 
   async *#leadersAmong(name: string, watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
     const events = watch()
-    let shown: number | null | undefined
+    let shown: string | null | undefined
     for (let event = await events.next(); !event.done; ) {
       // `holders` is sorted by token.
       const [first] = event.value.holders
-      const hasEnded = () => first === undefined || this.#ended.has(termOf(name, first.lease, first.token))
+      const hasEnded = () =>
+        first === undefined || this.#ended.get(termOf(name, first.lease, first.token))?.isVoid === false
       const mark = event.value.unconfirmed && { unconfirmed: true as const }
       const leader = first === undefined || hasEnded() ? null : { value: first.value, token: first.token, ...mark }
-      if (shown !== (leader?.token ?? null)) yield leader
-      shown = leader?.token ?? null
+      // Compare the value too, since a newly founded parliament can repeat a token.
+      const now = leader && `${leader.token} ${leader.value}`
+      if (shown !== now) yield leader
+      shown = now
       const next = events.next()
       if (leader !== null && (await this.#endsBefore(next, hasEnded))) {
         shown = null

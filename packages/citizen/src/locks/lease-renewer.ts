@@ -20,6 +20,7 @@ import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { type Eras, PREMISES, Premise, restingOn } from '../premises.js'
 import { repeating } from '../repeating.js'
 import { PAUSE_MS_MAX } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -73,6 +74,8 @@ export interface Claim {
   lost(why: ParliamentError): void
 }
 
+const REPLACED = 'the parliament was replaced, as by a restore'
+
 /** A lease is renewed after this fraction of its TTL, so three renewals may fail before it counts as lost. */
 const RENEWED_AFTER = 1 / 4
 /**
@@ -98,6 +101,8 @@ export const BEGINNINGS_MAX = 3
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
 const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
+/** How many lost leases with unreleased locks are remembered. */
+const LAPSED_MAX = 100
 
 /**
  * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
@@ -112,6 +117,10 @@ export class LeaseRenewer {
   readonly #kept = new Set<KeptLease>()
   /** Leases whose end request has not been answered yet. */
   readonly #ending = new Set<KeptLease>()
+  /** The latest leases that ran out with locks. A restore brings them back with their full TTL, so we end them then. */
+  readonly #lapsed = new Set<KeptLease>()
+  /** Leases of a former parliament that wait for their holders to stop, each with a function that cancels its timer. */
+  readonly #leaving = new Map<KeptLease, () => void>()
   #isClosed = false
   /** When `#checkAll` last ran. */
   #checkedAt: Moment | null = null
@@ -141,7 +150,7 @@ export class LeaseRenewer {
         stepOf({ ...limits, deadlineMs }, until - sentAt.now),
         ({ body }) => decode(readLeaseAnswer, body, 'unknown').lease,
       )
-      const lease = new KeptLease(id, ttlMs, sentAt, this.#calls.parliamentSignal(), this)
+      const lease = new KeptLease(id, ttlMs, sentAt, this.#calls.eras(), this)
       if (this.#isClosed) {
         this.end(lease).catch(() => {})
         throw closedError('unknown')
@@ -161,7 +170,7 @@ export class LeaseRenewer {
 
   /** Ends a lease that is not needed any more, retrying through any outage. Never rejects. */
   abandon(lease: KeptLease): Promise<void> {
-    return this.#whileEnding(lease, () => this.untilAnswered(lease, (limits) => this.#askToEnd(lease, limits)))
+    return this.#whileEnding(lease, () => this.untilAnswered((limits) => this.#askToEnd(lease, limits)))
   }
 
   /** Calls `abandon`, and waits for it no longer than a call's deadline. */
@@ -173,17 +182,22 @@ export class LeaseRenewer {
    * Retries a request that releases a lock or ends a lease, until it is answered or permanently refused. It does not
    * give up after the TTL, because each new president restarts the lease's countdown. Never rejects.
    */
-  async untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
-    // Stop retrying if the citizen switches to another parliament, as after a restore. There, the same lease id may
-    // belong to somebody else.
-    const signal = lease.signal.aborted ? lease.parliamentSignal : this.#calls.parliamentSignal()
-    const attempt = () => ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
-    const pauseAfter = (error: ParliamentError) => (!signal.aborted && repeatsRelease(error) ? PAUSE_MS_MAX : null)
+  async untilAnswered(ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
+    let { parliament } = this.#calls.eras()
+    const attempt = () => {
+      parliament = this.#calls.eras().parliament
+      return ask({ deadlineMs: this.#calls.times().deadlineMs })
+    }
+    // Also repeat a request that was in flight at a switch, since a restored parliament may have the lease.
+    const pauseAfter = (error: ParliamentError) => (repeatsRelease(error) || parliament.isOver ? PAUSE_MS_MAX : null)
     await inBackground(() => repeating(this.#clock, attempt, pauseAfter)).catch(() => {})
   }
 
   async #whileEnding<T>(lease: KeptLease, end: () => Promise<T>): Promise<T> {
     this.#kept.delete(lease)
+    this.#lapsed.delete(lease)
+    this.#leaving.get(lease)?.()
+    this.#leaving.delete(lease)
     this.#ending.add(lease)
     try {
       return await end()
@@ -192,12 +206,35 @@ export class LeaseRenewer {
     }
   }
 
-  #askToEnd({ id }: KeptLease, options: CallOptions | undefined): Promise<boolean> {
-    return this.#calls.petition(
-      () => encode(() => endBody(id), {}),
-      vital(options),
+  #askToEnd(lease: KeptLease, options: CallOptions | undefined): Promise<boolean> {
+    const ending = this.#calls.petition(
+      () => encode(() => endBody(lease.id), {}),
+      restingOn(vital(options), lease[PREMISES]),
       ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
     )
+    return ending.catch((error: ParliamentError) =>
+      lease.isForeign && error.outcome === 'none' ? false : Promise.reject(error),
+    )
+  }
+
+  /**
+   * Gives up all locks after a switch to another parliament. A backup may show them with earlier tokens, or show locks
+   * that were released since. Other leases are renewed at once, which tells whether the new parliament has them.
+   */
+  parliamentReplaced(): void {
+    const ofLocks = [...this.#kept, ...this.#lapsed].filter(({ isIdle, claims }) => isIdle || claims.size > 0)
+    this.#lapsed.clear()
+    for (const lease of ofLocks) {
+      // The lease ends when its last lock is released, or when the holders have had their usual time to stop.
+      const graceMs = lease.isIdle ? 0 : Math.min((1 - LOST_AFTER) * lease.ttlMs, this.leftMs(lease))
+      lease.isInDoubt = true
+      this.#leaving.set(
+        lease,
+        this.#clock.after(graceMs, () => void this.abandon(lease)),
+      )
+    }
+    for (const lease of ofLocks) this.ended(lease, REPLACED)
+    void inBackground(() => this.renew([...this.#kept]))
   }
 
   /** Marks a lease as lost after the parliament has refused a request for it. */
@@ -254,7 +291,12 @@ export class LeaseRenewer {
     for (const lease of leases) {
       const { ttlMs } = lease
       const age = msBetween(lease.renewedAt, moment)
+      if (lease.isForeign) {
+        this.ended(lease, REPLACED)
+        continue
+      }
       if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
+        if (lease.claims.size > 0) this.#noteLapsed(lease)
         this.#lose(
           lease,
           leaseLostError(`it could not be renewed for ${Math.round(age)} ms, since ${obstacleOf(lease, now)}`),
@@ -272,6 +314,11 @@ export class LeaseRenewer {
     return isAnyDue
   }
 
+  #noteLapsed(lease: KeptLease): void {
+    const [oldest = lease] = this.#lapsed.add(lease)
+    if (this.#lapsed.size > LAPSED_MAX) this.#lapsed.delete(oldest)
+  }
+
   /** Aborts the signals of all leases and locks, and refuses new leases. Existing leases are still renewed. */
   abortAll(why: ParliamentError): void {
     this.#isClosed = true
@@ -282,12 +329,15 @@ export class LeaseRenewer {
   close(why: ParliamentError): void {
     this.#isClosed = true
     this.#alarm.stop()
+    for (const cancel of this.#leaving.values()) cancel()
     for (const lease of this.#kept) this.#lose(lease, why)
   }
 
   /** Calls `close`, and ends the leases so that nobody has to wait for them to expire. Never rejects. */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
-    const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
+    const inUse = [...this.#kept, ...this.#ending, ...this.#leaving.keys()].filter(
+      ({ isIdle, isInDoubt }) => !isIdle || isInDoubt,
+    )
     this.close(why)
     await Promise.allSettled(inUse.map((lease) => this.end(lease, { deadlineMs })))
   }
@@ -310,10 +360,12 @@ export class LeaseRenewer {
     const leftMs = Math.max(...eachLeftMs)
     const spareMs = Math.max(1, Math.min(...eachLeftMs) / 4)
     const ids = leases.map(({ id }) => id)
+    const limits = vital({ deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) }, spareMs)
+    const premises = leases.map((lease) => lease[PREMISES][0])
     try {
       return await this.#calls.inquiry(
         () => encode(() => renewQuestion(ids, true), {}),
-        vital({ deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) }, spareMs),
+        restingOn(limits, premises),
         ({ decree, body }) => {
           const answers = decode(readRenewAnswer, body, 'none').leases
           for (const [at, answer] of answers.entries()) {
@@ -336,7 +388,6 @@ export class LeaseRenewer {
   #renewed(lease: KeptLease, sentAt: Moment, { locks, queues }: RenewedLease, decree: number): void {
     if (!this.#kept.has(lease)) return
     if (sentAt.now > lease.renewedAt.now) lease.renewedAt = sentAt
-    lease.parliamentSignal = this.#calls.parliamentSignal()
     lease.refusal = null
     const held = new Map(locks.map(({ lock, token }) => [lock, token]))
     for (const [lock, claim] of lease.claims) {
@@ -391,25 +442,30 @@ export class KeptLease implements Lease {
   askedAt: number
   /** The error message of a refused renewal. Reset by the next successful one. */
   refusal: string | null = null
-  /**
-   * Aborts when the citizen switches to another parliament than the one that last renewed this lease, as after a
-   * restore.
-   */
-  parliamentSignal: AbortSignal
+  /** What a request with this lease's id rests on. After a new founding, that id can be another client's. */
+  readonly [PREMISES]: readonly [Premise]
+  /** What a request for a lock, or a write under one, rests on. */
+  readonly lockPremises: readonly [Premise]
   readonly #leases: LeaseRenewer
   readonly #loss = new AbortController()
 
-  constructor(id: number, ttlMs: number, sentAt: Moment, parliamentSignal: AbortSignal, leases: LeaseRenewer) {
+  constructor(id: number, ttlMs: number, sentAt: Moment, eras: Eras, leases: LeaseRenewer) {
     this.id = id
     this.ttlMs = ttlMs
     this.renewedAt = sentAt
     this.askedAt = sentAt.now
-    this.parliamentSignal = parliamentSignal
+    this[PREMISES] = [new Premise('LEASE_ENDED', eras.lineage)]
+    this.lockPremises = [new Premise('LEASE_ENDED', eras.parliament)]
     this.#leases = leases
   }
 
   get signal(): AbortSignal {
     return this.#loss.signal
+  }
+
+  /** Whether the citizen has switched to a newly founded parliament since this lease began. */
+  get isForeign(): boolean {
+    return this[PREMISES][0].isVoid
   }
 
   /**

@@ -16,6 +16,7 @@ import { limitsIn } from '../deadline.js'
 import { keepingView, type View } from '../keys/kept-view.js'
 import type { ListInquiry, ListReader } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { Premise, restingOn } from '../premises.js'
 import { checkLockName, type LockMode } from './lock-option-checks.js'
 
 // Inspecting locks, and freeing locks that others hold.
@@ -135,7 +136,7 @@ export class LockPages {
   constructor(ask: ListInquiry, prefix: string | undefined, limits: CallOptions) {
     this.#ask = ask
     this.#prefix = prefix ?? ''
-    this.#limits = limits
+    this.#limits = restingOn(limits, [new Premise('STATE_GONE')])
   }
 
   get hasMore(): boolean {
@@ -190,7 +191,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
   checkLockName(name)
   const { token, lease, all } = whoseFrom(whose)
   checkCall('freeLock', options)
-  const limits = limitsIn(options)
+  const limits = restingOn(limitsIn(options), [new Premise('WRONG_PARLIAMENT')])
   const free = (of: number) =>
     calls.petition(
       () => encode(() => freeBody(name, of, token), {}),

@@ -7,6 +7,7 @@ import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { abortedError, ttlTooShortError } from '../errors.js'
 import type { CallOptions } from '../options.js'
+import { PREMISES, restingOn } from '../premises.js'
 import { atMost } from '../signals.js'
 import type { OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
@@ -175,7 +176,7 @@ export class LockTaker {
       steal: () => stealBody(name, lease, value),
     }
     const body = () => encode(build[op], {})
-    return this.#calls.petition(body, limits, ({ decree, body: answer }) => {
+    return this.#calls.petition(body, restingOn(limits, place.lease.lockPremises), ({ decree, body: answer }) => {
       const { token } = decode(readLockAnswer, answer, 'unknown')
       if (token === null) place.queuedIn = decree
       else place.grant(token)
@@ -259,14 +260,14 @@ export class LockTaker {
     if (names.size > 1)
       this.#track(
         name,
-        this.#leases.untilAnswered(lease, (limits) => this.#unlock(lease, name, limits)),
+        this.#leases.untilAnswered((limits) => this.#unlock(lease, name, limits)),
       )
   }
 
   #unlock(lease: KeptLease, name: string, limits: CallOptions): Promise<boolean> {
     return this.#calls.petition(
       () => encode(() => unlockBody(name, lease.id), {}),
-      vital(limits),
+      restingOn(vital(limits), lease[PREMISES]),
       ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
     )
   }

@@ -8,10 +8,11 @@ import { get } from '../keys/get-and-delete.js'
 import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
 import { type CallOptions, checkCall, checkFunction, OF_EVERY_CALL } from '../options.js'
+import { PREMISES, restingOn } from '../premises.js'
 import { repeating } from '../repeating.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import { allOf, whenAborted } from '../signals.js'
-import type { HeldLock } from './held-lock.js'
+import { type HeldLock, OwnLock } from './held-lock.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 import type { LockTaker } from './locks.js'
 import type { OncePlace, OnceQueues, Parting } from './once-queues.js'
@@ -121,7 +122,7 @@ async function lockOrNote(
   { calls, locks, clock }: OnceParts,
   wish: Wish,
   place: OncePlace,
-): Promise<HeldLock | string | null> {
+): Promise<OwnLock | string | null> {
   const giveUpAt = clock.now() + wish.waitMs
   const leftMs = () => Math.max(0, giveUpAt - clock.now())
   while (!place.isDue()) {
@@ -137,7 +138,7 @@ async function lockOrNote(
 async function runUnder<T>(
   parts: OnceParts,
   wish: Wish,
-  held: HeldLock,
+  held: OwnLock,
   work: OnceWork<T>,
   rememberMs: number | undefined,
 ): Promise<RanOnce<T>> {
@@ -145,7 +146,7 @@ async function runUnder<T>(
   const { name, token, signal } = held
   const key = PREFIX + name
   const fenced = (step: TransactStep, limits: CallOptions) =>
-    transact(calls, { if: [{ held: name, token }], then: [step] }, limits)
+    transact(calls, { if: [{ held: name, token }], then: [step] }, restingOn(limits, held[PREMISES]))
   try {
     const meanwhile = await noteOf(calls, wish)
     if (meanwhile !== null) return resultIn(name, meanwhile)
@@ -156,14 +157,15 @@ async function runUnder<T>(
     let result: T
     let knowsSignal = false
     try {
-      result = await work({
+      const lock = {
         name,
         token,
         get signal() {
           knowsSignal = true
           return signal
         },
-      })
+      }
+      result = await work(Object.defineProperty(lock, PREMISES, { value: held[PREMISES] }))
       await allOf(result)
     } catch (error) {
       // The work failed, so delete the placeholder. Errors are ignored, since a leftover placeholder blocks nobody.
@@ -197,13 +199,15 @@ async function runUnder<T>(
 async function writeNote(
   { calls, locks, clock, chance }: OnceParts,
   wish: Wish,
-  held: HeldLock,
+  held: OwnLock,
   reservedIn: number,
   step: Extract<TransactStep, { readonly put: string }>,
 ): Promise<boolean> {
   const limits = vital({ deadlineMs: wish.limits.deadlineMs })
+  // The token and `reservedIn` still identify our work after a restore, but not after a new founding.
+  const resting = restingOn(limits, OwnLock.placeOf(held).lease[PREMISES])
   const write = async ({ name, token }: HeldLock, ...more: { key: string; version: number }[]) =>
-    (await transact(calls, { if: [{ held: name, token }, ...more], then: [step] }, limits)).ok
+    (await transact(calls, { if: [{ held: name, token }, ...more], then: [step] }, resting)).ok
   let isLast = false
   const attempt = () => {
     isLast = held.signal.aborted

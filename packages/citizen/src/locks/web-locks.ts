@@ -2,6 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { nameValue, quoted } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { whyLost } from '../errors.js'
+import { PREMISES, premisesOf } from '../premises.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yielding } from '../yielding.js'
 import { CallOrder, type Turn } from './call-order.js'
@@ -135,7 +136,8 @@ export class WebLockManager implements WebLocks {
     try {
       signal?.throwIfAborted()
       held.signal.throwIfAborted()
-      return await callback(Object.freeze({ name, mode, token: held.token, signal: held.signal }))
+      const lock = { name, mode, token: held.token, signal: held.signal }
+      return await callback(Object.freeze(Object.defineProperty(lock, PREMISES, { value: premisesOf(held) })))
     } finally {
       const wasHeld = await this.#release(held)
       stopHolding()

@@ -5,6 +5,7 @@ import { LOCKS_AT_ONCE_MAX } from '../defaults-and-limits.js'
 import { abortedError, lockedError, lockLostError } from '../errors.js'
 import type { Ending } from '../keys/attempt.js'
 import { checkFunction } from '../options.js'
+import { PREMISES } from '../premises.js'
 import { anyOf } from '../signals.js'
 import { type HeldLock, OwnLock } from './held-lock.js'
 import type { LeaseRenewer } from './lease-renewer.js'
@@ -73,7 +74,9 @@ export async function underLocks<T>(
   while (all === null) all = await takeAll(parts, wishes, begunAt)
   for (const held of all) OwnLock.limit(held, parts.clock, options?.holdMs)
   const tokens = Object.fromEntries(all.map(({ name, token }) => [name, token]))
-  const ending = await endingOf(work, { tokens, signal: anyOf(all.map(({ signal }) => signal)).signal })
+  const together = { tokens, signal: anyOf(all.map(({ signal }) => signal)).signal }
+  Object.defineProperty(together, PREMISES, { value: all.flatMap((held) => held[PREMISES] ?? []) })
+  const ending = await endingOf(work, together)
   const wereHeld = await releaseAll(all)
   return resultOf(ending, all[wereHeld.indexOf(false)])
 }
