@@ -1,6 +1,7 @@
 import { type AmendEnvelope, TERMS_LEVEL } from '@paxon/law'
-import { badRequest, ParliamentError } from '@paxon/wire'
+import { ASK_AGAIN, badRequest, ParliamentError, textOf } from '@paxon/wire'
 import { type BackupCalls, SAVE_MS } from './backup.js'
+import type { Answer } from './calls/call.js'
 
 export type LawMode = AmendEnvelope['mode']
 
@@ -8,7 +9,7 @@ export type LawMode = AmendEnvelope['mode']
 export async function setLawMode({ status, call }: BackupCalls, law: LawMode): Promise<{ readonly decree: number }> {
   const { name, latestLevel = 1 } = await status()
   if (latestLevel < TERMS_LEVEL) throw olderRelease(name)
-  const { decree, by, body } = await call((done) => ({ kind: 'save', law, done }))
+  const { decree, by, body } = await amend(call, law)
   // An empty body means that the call was retried at an older priest, which mistook it for the start of a backup.
   if (body.length === 0) throw olderRelease(by)
   if (law === 'running') return { decree }
@@ -17,6 +18,29 @@ export async function setLawMode({ status, call }: BackupCalls, law: LawMode): P
   // minute. Free the slot by reading past the backup's end.
   call((done) => ({ kind: 'saved', decree: saved.decree, offset: Number.MAX_SAFE_INTEGER, done })).catch(() => {})
   return { decree }
+}
+
+/**
+ * Puts the law into a mode, at most once. These requests have no session, so each names the decree as of which it was
+ * made, and has no effect after any later `amend`. A newer decree is named only if no earlier attempt has had an effect.
+ */
+async function amend(call: BackupCalls['call'], law: LawMode): Promise<Answer> {
+  for (;;) {
+    // Reading the roll is linearizable, and does not involve the user's law.
+    const { decree: after } = await call((done) => ({ kind: 'roll', request: { type: 'roll' }, done }))
+    try {
+      const answer = await call((done) => ({ kind: 'save', law, after, done }))
+      if (textOf(answer.body) !== ASK_AGAIN) return answer
+    } catch (error) {
+      if (!(error instanceof ParliamentError) || error.code !== 'STATE_GONE') throw error
+      if (error.outcome === 'unknown') throw undone(error)
+    }
+  }
+}
+
+function undone(cause: ParliamentError): ParliamentError {
+  const message = `This call may have taken effect, and was not repeated: ${cause.message} Find out who else pauses or resumes the law.`
+  return new ParliamentError('OUTCOME_UNKNOWN', message, 'unknown', { cause })
 }
 
 function notSaved(cause: unknown): never {

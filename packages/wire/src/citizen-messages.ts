@@ -57,6 +57,9 @@ const topicSchema = () =>
   ])
 export type Topic = z.infer<ReturnType<typeof topicSchema>>
 
+/** The answer to a `save` request whose `after` is outdated, and whose call has certainly not paused or resumed the law. */
+export const ASK_AGAIN = 'again'
+
 export const LEVELS = ['linearizable', 'decree', 'at-least', 'local'] as const
 export type Level = (typeof LEVELS)[number]
 
@@ -251,6 +254,13 @@ const requestSchema = () =>
       left: leftSchema,
       /** Also pauses or resumes a user-defined law. The answer repeats this mode. Since feature level 6. */
       law: z.enum(['running', 'paused', 'paused briefly']).optional(),
+      /**
+       * With `law`: the decree that a linearizable read gave when the call began. The request has no effect once an
+       * `amend` has taken effect after that decree, so neither a retry nor a delayed attempt can repeat the call. If
+       * the law is then in another mode, the reply is `STATE_GONE` if this call may have been undone, and otherwise
+       * the answer {@link ASK_AGAIN}. Priests up to 0.13.0 ignore the field.
+       */
+      after: numberSchema.optional(),
     }),
     /**
      * Downloads a chunk of the snapshot saved at `decree`, starting at `offset`. An empty answer marks the end. A null

@@ -77,7 +77,12 @@ export type Operation =
       readonly done: (answer: Answer, from: PriestConnection) => unknown
     }
   /** Requests a snapshot. The answer carries the snapshot's decree number. */
-  | { readonly kind: 'save'; readonly law?: AmendEnvelope['mode']; readonly done: (answer: Answer) => void }
+  | {
+      readonly kind: 'save'
+      readonly law?: AmendEnvelope['mode']
+      readonly after?: number
+      readonly done: (answer: Answer) => void
+    }
   /** Reads a chunk of a snapshot. A null `offset` requests the start of the backup file. */
   | {
       readonly kind: 'saved'
@@ -375,7 +380,7 @@ export class Call {
         return pages === undefined ? inquiry : { ...inquiry, ...pages }
       }
       case 'save':
-        return { type: 'save', id, left, ...(operation.law && { law: operation.law }) }
+        return { type: 'save', id, left, ...(operation.law && { law: operation.law, after: operation.after }) }
       case 'saved':
         return { type: 'saved', id, left, decree: operation.decree, offset: operation.offset }
       case 'roll':

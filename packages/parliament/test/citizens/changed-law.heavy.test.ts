@@ -565,6 +565,36 @@ describe('a priest that has missed a change', () => {
   })
 })
 
+test.each([0, 100, 200, 300])(
+  'a priest that was restarted %i ms before a change is called off is not trusted',
+  async (ms) => {
+    const { island, citizen, done, restart, ready, halted, own, bound } = await setUp()
+    await done(citizen.preside('alpha'))
+    await bound()
+    await island.pass(500)
+    island.host('gamma').kill()
+    await done(citizen.pauseLaw())
+    await island.pass(500)
+    // Its ledger lacks the pause, and the pause's snapshot arrives slowly.
+    island.delayMs = (from, to) => (from === 'gamma' || to === 'gamma' ? 60 : 0)
+    restart(Fee, ['gamma'])
+    await halted(/waits for a snapshot/, ['gamma'])
+    await island.pass(ms)
+    await done(citizen.resumeLaw())
+    await ready()
+    await bound()
+    expect(NAMES.map((name) => own(name)?.isUnproven)).toEqual([undefined, undefined, true])
+  },
+)
+
+test('all priests stay trusted if a change is called off at once', async () => {
+  const { citizen, done, own, bound } = await setUp()
+  await done(citizen.pauseLaw())
+  await done(citizen.resumeLaw())
+  await bound()
+  expect(NAMES.filter((name) => own(name)?.isUnproven)).toEqual([])
+})
+
 describe('two priests that differ while the third is away', () => {
   test.each([
     ['alpha', 7],

@@ -10,7 +10,7 @@ import {
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { Birth, LegislatorCore } from '@paxon/synod'
-import { ParliamentError, type PeerHello, says } from '@paxon/wire'
+import { ASK_AGAIN, ParliamentError, type PeerHello, says } from '@paxon/wire'
 import type { OwnDecrees } from '../own-decrees.js'
 import type { AgreedPast } from './agreed-past.js'
 import type { LawKeeper } from './law-keeper.js'
@@ -18,7 +18,7 @@ import type { LawKeeper } from './law-keeper.js'
 export interface AmendmentsOptions {
   readonly me: Birth
   readonly executor: LawExecutor
-  readonly keeper: Pick<LawKeeper, 'verdict' | 'number'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'number' | 'reportedBy'>
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
   /** The last decree that the ledger held when this priest loaded its law. */
   readonly loadedAt: number
@@ -51,6 +51,8 @@ export class Amendments {
   /** The decree number of the last `amend` proposed here. */
   private proposedAs = 0
   private brief = { amendedAt: 0, until: 0 }
+  /** The lives of the peers that were connected when this process applied the pause at decree `pausedAt`. */
+  private atPause = { pausedAt: 0, lives: new Set<string>() }
   /** Caches the commands that this law defines but the parliament has not enabled, as of decree `amendedAt`. */
   private unused = { amendedAt: 0, commands: [] as { name: string; isCall: (body: Uint8Array) => boolean }[] }
 
@@ -134,6 +136,18 @@ export class Amendments {
     return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}${advice}`)
   }
 
+  /**
+   * Notes which peers are running when a pause is applied. A peer's handshake does not show whether it was restarted
+   * since: with an outdated ledger it looks as if it was not, and after fetching a snapshot as if it was.
+   */
+  followPause(): void {
+    const { executor, past, loadedAt, hellos } = this.options
+    const { pausedAt } = executor.terms
+    if (pausedAt <= this.atPause.pausedAt) return
+    const isLive = loadedAt < pausedAt && past.base < pausedAt
+    this.atPause = { pausedAt, lives: new Set(isLive ? hellos().map(({ life }) => life) : []) }
+  }
+
   /** As president, proposes an `amend` if one is due. @returns whether the waiting requests may be proposed */
   prepare(waiting: Waiting): boolean {
     const { executor, keeper, own } = this.options
@@ -185,10 +199,14 @@ export class Amendments {
     return amendedAt <= past.replayedTo || clock.now() >= this.brief.until
   }
 
-  /** Builds the decree that pauses or resumes the law. Resuming a running law changes nothing. */
-  decreeFor(mode: Mode): AmendEnvelope {
+  /**
+   * Builds the decree that pauses or resumes the law. Resuming a running law changes nothing.
+   * @param beganAt the decree at which the caller began. If an `amend` has come since, the decree will be out of turn
+   */
+  decreeFor(mode: Mode, beganAt = Number.POSITIVE_INFINITY): AmendEnvelope {
     const { executor } = this.options
-    const { amendedAt: after, commands } = executor.terms
+    const { amendedAt, commands } = executor.terms
+    const after = Math.min(amendedAt, beganAt)
     if (mode !== 'running') return { kind: 'amend', after, mode, commands: this.commands && [] }
     const shared = this.commands?.filter((name) => this.lacking(name).length === 0) ?? null
     return {
@@ -201,6 +219,17 @@ export class Amendments {
     }
   }
 
+  /** Returns the reply to a request to pause or resume whose decree was out of turn. See {@link decreeFor}. */
+  replyOutOfTurn(mode: Mode, beganAt = Number.POSITIVE_INFINITY): { decree: number; text: string } | ParliamentError {
+    const { amendedAt: decree, pausedAt, mode: now } = this.options.executor.terms
+    if (decree <= beganAt) return new ParliamentError('OVERLOADED', 'another change of the law came first')
+    if (now === mode) return { decree, text: mode }
+    // Pausing and resuming in either order starts a pause. Without a new one, no attempt has been undone.
+    const mayBeUndone = pausedAt > beganAt && (now === 'running' || mode === 'running')
+    if (!mayBeUndone) return { decree, text: ASK_AGAIN }
+    return new ParliamentError('STATE_GONE', `another call has left the law ${now} at decree ${decree}`)
+  }
+
   /**
    * The ledger ids of the connected priests that are trusted to run the right code when the law resumes:
    * - Normally, those that were restarted during the pause, and so have the new code.
@@ -208,14 +237,22 @@ export class Amendments {
    *   before and were not restarted either.
    */
   private get witnesses(): string[] {
-    const { me, executor, past, loadedAt, hellos } = this.options
+    const { me, executor, keeper, past, loadedAt, hellos } = this.options
     const { pausedAt, witnesses: before } = executor.terms
-    const isCalledOff = past.base < pausedAt
-    const isWitness = (birth: string, at: number) =>
-      isCalledOff ? at < pausedAt && before?.includes(birth) !== false : at >= pausedAt
-    return [{ birth: me, ownLaw: { loadedAt } }, ...hellos()]
-      .filter(({ birth, ownLaw }) => ownLaw !== undefined && isWitness(birth, ownLaw.loadedAt))
-      .map(({ birth }) => birth)
+    const birthsOf = (is: (hello: PeerHello) => boolean) =>
+      hellos()
+        .filter(is)
+        .map(({ birth }) => birth)
+    if (past.base >= pausedAt)
+      return [...(loadedAt >= pausedAt ? [me] : []), ...birthsOf(({ ownLaw }) => (ownLaw?.loadedAt ?? 0) >= pausedAt)]
+    // `atPause` has a restarted peer if this priest applied the pause late. Such a peer cannot have applied the pause too.
+    const hasPassedPause = ({ birth, life, ownLaw }: PeerHello) =>
+      this.atPause.lives.has(life) &&
+      ownLaw !== undefined &&
+      Math.max(ownLaw.loadedAt, ownLaw.base) < pausedAt &&
+      keeper.reportedBy(birth) >= pausedAt
+    const unchanged = [...(loadedAt < pausedAt ? [me] : []), ...birthsOf(hasPassedPause)]
+    return unchanged.filter((birth) => before?.includes(birth) !== false)
   }
 
   /** Why a paused law must not be resumed yet; null if it may. */
@@ -223,7 +260,9 @@ export class Amendments {
     if (!this.mayRun()) return this.refusalForObstacle(null)
     const { pausedAt } = this.options.executor.terms
     const present = this.seats.filter(({ law }) => law !== undefined)
-    const old = present.filter(({ law }) => (law?.base ?? 0) < pausedAt).map(({ name }) => name)
+    const old = present
+      .filter(({ law, life }) => (law?.base ?? 0) < pausedAt || this.atPause.lives.has(life ?? ''))
+      .map(({ name }) => name)
     if (!this.isPaused || old.length === 0 || old.length === present.length) return null
     const why = 'only some priests were restarted during the pause, so they may have different laws'
     return new ParliamentError('BAD_REQUEST', `${why}: restart ${old.join(', ')} too, and wait until all are ready`)
@@ -258,8 +297,11 @@ export class Amendments {
     const { me, executor, past, hellos } = this.options
     const names = new Map(executor.rolls.flatMap(({ seats }) => seats.map(({ birth, name }) => [birth, name] as const)))
     const own = { base: past.base, revision: this.revision, seals: executor.defined?.seals }
-    const told = new Map<string, PeerHello['ownLaw']>(hellos().map(({ birth, ownLaw }) => [birth, ownLaw]))
-    return [...names].map(([birth, name]) => ({ name, law: birth === me ? own : told.get(birth) }))
+    const told = new Map<string, PeerHello>(hellos().map((hello) => [hello.birth, hello]))
+    return [...names].map(([birth, name]) => {
+      const hello = told.get(birth)
+      return { name, law: birth === me ? own : hello?.ownLaw, life: hello?.life }
+    })
   }
 }
 

@@ -97,6 +97,11 @@ export class Digests {
     keepLatest(this.received, from, digests)
   }
 
+  /** The decree of a peer's latest digest; 0 if it has none, as while its law is halted. */
+  reportedBy(peer: Birth): number {
+    return this.received.get(peer)?.at(-1)?.number ?? 0
+  }
+
   /** Compares with the majority. @returns the first number at which something is wrong; null when nothing is */
   compare(): { readonly number: number; readonly comparison: Comparison } | null {
     for (const own of this.ownDigests) {

@@ -213,6 +213,11 @@ export class LawKeeper {
     return this.digests.disputedAt
   }
 
+  /** See {@link Digests.reportedBy}. */
+  reportedBy(peer: Birth): number {
+    return this.digests.reportedBy(peer)
+  }
+
   /** The latest timestamp that presidents have put in the decrees so far, ms; never falls. */
   get time(): number {
     return Math.max(this.timeBeforeRebuild, this.options.executor.time)

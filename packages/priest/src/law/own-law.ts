@@ -151,6 +151,7 @@ export class OwnLaw {
 
   turnEnds(): void {
     const { core, clock } = this.options
+    this.amendments.followPause()
     if (core.presides) this.prepare([])
     this.confirmations.turnEnds()
     this.write()

@@ -164,7 +164,9 @@ export class Writes {
   }
 
   private amendmentFor({ message: asked }: PendingRequest) {
-    return asked.type === 'save' && asked.law ? this.options.ownLaw?.amendments.decreeFor(asked.law) : undefined
+    return asked.type === 'save' && asked.law
+      ? this.options.ownLaw?.amendments.decreeFor(asked.law, asked.after)
+      : undefined
   }
 
   private refusedByTerms(request: PendingRequest): boolean {
@@ -278,8 +280,11 @@ export class Writes {
       return open.answer(request, number, NO_BYTES)
     if (kind === 'session')
       return open.answer(request, outcome.number, outcome.id === undefined ? NO_BYTES : encodeSessionId(outcome.id))
-    if (kind === 'out of turn' && type === 'save')
-      return open.fail(request, new ParliamentError('OVERLOADED', 'another change of the law came first'))
+    if (kind === 'out of turn' && request.message.type === 'save' && request.message.law && ownLaw) {
+      const reply = ownLaw.amendments.replyOutOfTurn(request.message.law, request.message.after)
+      if (reply instanceof ParliamentError) return open.fail(request, reply)
+      return open.answer(request, reply.decree, utf8(reply.text))
+    }
     if ((kind === 'save' || kind === 'amended') && request.message.type === 'save')
       return open.answer(request, number, utf8(request.message.law ?? ''))
     if ((kind === 'wanted' || kind === 'out of turn') && type === 'want')
