@@ -4,8 +4,9 @@ export const KEY_VALUE = 'key-value'
 /**
  * A deterministic state machine (the paper, section 4): the same decrees in the same order give the same answers and
  * snapshots on every priest. Its state must come from the decrees alone, so it must not use a clock, randomness or any
- * other outside input. Priests compare their answers and snapshots, so diverging states are detected when an answer
- * differs, or else at the next snapshot.
+ * other outside input. Priests compare their answers, and a priest stops answering when one of its own
+ * differs. So let an answer depend on all that its decree wrote, for instance through a checksum. Otherwise only the
+ * next snapshot shows the difference, and a priest may then just warn and go on answering.
  *
  * To change what an existing kind of decree does, pause the law first. A new kind needs no pause, but send it only once
  * all priests have the new code. In both cases, `restore()` must accept the snapshots of the old law.

@@ -585,7 +585,8 @@ export class Priest {
       hasKeys: hasKeys(this.law),
       sharesProcess: this.options.hasOwnProcess !== true,
       member: () => this.member,
-      onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
+      onDiffers: (why) =>
+        this.member?.lawKeeper.stateDiffers(why, this.member.ownLaw?.amendments.hasMissedChange) === true,
       onAgreed: () => this.member?.lawKeeper.stateAgrees(),
       onReceived: () => endOfTurn(() => this.reopenLedger(this.member)),
     })

@@ -14,6 +14,7 @@ import { ASK_AGAIN, ParliamentError, type PeerHello, says } from '@paxon/wire'
 import type { OwnDecrees } from '../own-decrees.js'
 import type { AgreedPast } from './agreed-past.js'
 import type { LawKeeper } from './law-keeper.js'
+import { tally } from './tally.js'
 
 export interface AmendmentsOptions {
   readonly me: Birth
@@ -22,7 +23,7 @@ export interface AmendmentsOptions {
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
   /** The last decree that the ledger held when this priest loaded its law. */
   readonly loadedAt: number
-  readonly core: Pick<LegislatorCore, 'presidentName' | 'knownTo'>
+  readonly core: Pick<LegislatorCore, 'presidentName' | 'knownTo' | 'roll'>
   readonly own: OwnDecrees
   readonly clock: Clock
   /** Returns the hellos of the connected peers. */
@@ -253,6 +254,26 @@ export class Amendments {
       keeper.reportedBy(birth) >= pausedAt
     const unchanged = [...(loadedAt < pausedAt ? [me] : []), ...birthsOf(hasPassedPause)]
     return unchanged.filter((birth) => before?.includes(birth) !== false)
+  }
+
+  /**
+   * Whether this process has run, or its ledger has waited, since before the last change of the law, while a majority
+   * still runs the code that it loaded during that change. A rolling deploy then explains no difference between them:
+   * it would have restarted one side. That assumes that no deploy begins with a priest that is still away.
+   */
+  get hasMissedChange(): boolean {
+    const { me, executor, core, loadedAt, hellos } = this.options
+    const { pausedAt, amendedAt, mode } = executor.terms
+    // A ledger that was empty at the start tells nothing about the age of the code, unless it is a founder's.
+    const { name, incarnation } = core.roll.find(({ birth }) => birth === me) ?? {}
+    const isFounder =
+      incarnation === 1 && executor.membership.seats.some((seat) => seat.name === name && seat.since === 1)
+    if (mode !== 'running' || loadedAt >= pausedAt || (loadedAt === 0 && !isFounder)) return false
+    const changed = hellos().filter(
+      ({ ownLaw }) => ownLaw && ownLaw.loadedAt >= pausedAt && ownLaw.loadedAt < amendedAt,
+    )
+    const told = (birth: Birth) => (changed.some((hello) => hello.birth === birth) ? 'changed' : undefined)
+    return tally(core.roll, 'changed', told).kind === 'agreed'
   }
 
   /** Why a paused law must not be resumed yet; null if it may. */

@@ -363,9 +363,15 @@ export class LawKeeper {
    * Called when this law's snapshot differs from a majority's. The first time, the law is rebuilt. A second difference
    * is tolerated: the law's answers still match, so it may just serialize the same state differently, as during an
    * upgrade.
+   * @param hasMissedChange rules that explanation out, so the law stops answering. Equal answers do not prove equal
+   * states, since an answer need not show what its decree wrote
    * @returns whether a rebuild has begun
    */
-  stateDiffers(why: string): boolean {
+  stateDiffers(why: string, hasMissedChange = false): boolean {
+    if (this.verdict.mayRead && hasMissedChange)
+      this.notDeterministic(
+        `${why}, and it has missed a change of the law. Restart it with the law of the other priests`,
+      )
     if (!this.verdict.mayRead || this.wasStateRebuilt) return false
     this.wasStateRebuilt = true
     this.beginRebuild(why, null)

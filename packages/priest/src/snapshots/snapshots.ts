@@ -484,7 +484,7 @@ export class Snapshots {
       } else if (judgement !== 'open' && this.disputed.has(number)) continue
       else if (judgement === 'differs') {
         if (onDiffers(`its state as of decree ${number} is not the one that a majority has saved`)) return
-        this.dispute(number, 'a majority has another state, also after the law was rebuilt')
+        this.dispute(number, 'a majority has another state')
       } else if (judgement === 'no majority') this.dispute(number, 'no majority has the same state')
     }
   }

@@ -190,8 +190,17 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
     ...(change === null ? [] : [note(`a ${change.text}`, 'a-change-of-the-roll-waits')]),
     ...[...holdTexts(all), ...secretTexts(all)].map((text) => note(`the ${text}`)),
     ...(unseated.length === 0 ? [] : [note(`the charter also names ${unseated.join(', ')}, but the roll does not`)]),
+    ...snapshotTexts(toldIn(all)).map((text) => note(text, PROBLEM_SECTIONS.law)),
     ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
   ]
+}
+
+/** Names the priests whose last snapshot no majority shares. That is no problem during a deploy of a new layout. */
+function snapshotTexts(told: readonly Told[]): string[] {
+  const names = told.flatMap(({ name, snapshot }) => (snapshot?.state === 'disputed' ? name : [])).sort()
+  return names.length === 0
+    ? []
+    : [`no majority shares the last snapshot of ${names.join(', ')}, so the state may differ there`]
 }
 
 /** Describes who still uses the old main secret during a rotation, in sentence fragments that follow "the". */
