@@ -256,4 +256,48 @@ export const PAST_FAULTS = [
     edit: ['packages/synod/src/legislator.ts', 'return this.office.cannotSupply(event.number)', 'return'],
     test: ['packages/priest/test/damaged-ledger.heavy.test.ts', 'hands over so that B3 recovers it'],
   },
+  // A ledger without its newest page opened as whole, and voted.
+  {
+    name: 'lost-newest-page',
+    fix: '143f71c9',
+    harm: 'loses data',
+    edit: ['packages/ledger/src/opening/opening-cases.ts', ' ?? nextPageGone(found)', ''],
+    test: ['packages/priest/test/damaged-ledger.heavy.test.ts', 'newest ledger file is lost'],
+  },
+  // While its founding was being synced, a priest accepted peers of another parliament, and then voted in both.
+  {
+    name: 'two-parliaments',
+    fix: '4508d071',
+    harm: 'loses data',
+    edit: ['packages/priest/src/priest.ts', 'founding: godClient.writtenFounding', 'founding: godClient.founding'],
+    test: ['packages/priest/test/god/founding.heavy.test.ts', 'founding is not yet synced'],
+  },
+  // A priest forgot that its ledger is an old copy when it received a snapshot, and voted.
+  {
+    name: 'forgotten-old-copy',
+    fix: '9a947b1b',
+    harm: 'loses data',
+    edit: [
+      'packages/priest/src/priest.ts',
+      'this.parts = ledger === null',
+      'this.rollbackNoticed = null; this.parts = ledger === null',
+    ],
+    test: ['packages/priest/test/snapshots/snapshots.heavy.test.ts', 'an old copy that is noticed'],
+  },
+  // `undo` succeeded although a permanent key was not back.
+  {
+    name: 'half-undone',
+    fix: 'a731c4f2',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/plans/undo-plan.ts', 'keepsValue || lost.length > 0', 'keepsValue'],
+    test: ['packages/parliament/test/citizens/plans.heavy.test.ts', 'an undo of a key that was'],
+  },
+  // `refound` named one damaged decree as missing, but not the writes that it had voided.
+  {
+    name: 'voided-writes',
+    fix: '24efd590',
+    harm: 'wrong answer',
+    edit: ['packages/god/src/backup/refound.ts', 'isMajority ? missing : missingOrVoid', 'missing'],
+    test: ['packages/god/test/backup/refound.heavy.test.ts', 'decrees that have no effect are missing too'],
+  },
 ]
