@@ -68,7 +68,7 @@ const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites
   ],
   testEnvironment: '<rootDir>/testing/jest-environment.cjs',
   runtime: '<rootDir>/testing/jest-runtime.cjs',
-  setupFiles: ['<rootDir>/testing/property-tests.ts'],
+  setupFiles: ['<rootDir>/testing/property-tests.ts', '<rootDir>/testing/step-checks.ts'],
   setupFilesAfterEnv: [
     '<rootDir>/testing/warnings.ts',
     ...(PATIENT.includes(displayName) ? ['<rootDir>/testing/processes/jest-timeout.ts'] : []),

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { KeyValueLaw } from '@paxon/law'
 import { DISK_RESERVE_BYTES, type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
-import type { Decree } from '@paxon/synod'
+import { type Decree, stepChecks } from '@paxon/synod'
 import { stretch } from '@paxon/wire'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
@@ -126,12 +126,15 @@ async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys
   const warned = (warning: NodeJS.ErrnoException) => warning.code === 'PAXON_LINK_RESET' && crash(warning)
   process.on('unhandledRejection', crash).on('warning', warned)
   const allowRealTime = forbidRealTime()
+  const wereChecksOn = stepChecks.areOn
+  stepChecks.areOn = true
   try {
     await run[kind]()
   } catch (error) {
     crash(error)
   } finally {
     allowRealTime()
+    stepChecks.areOn = wereChecksOn
   }
   // Yield to the event loop so that Node reports unhandled rejections. The run uses virtual time, and has not yielded
   // once.

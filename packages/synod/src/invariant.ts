@@ -11,3 +11,9 @@ export class BrokenInvariantError extends Error {
 export function invariant(holds: boolean, rule: string): asserts holds {
   if (!holds) throw new BrokenInvariantError(`this rule of the protocol was about to be broken: ${rule}`)
 }
+
+/**
+ * Whether each core checks its whole state after every step. Tests, the simulator and the search turn that on. A priest
+ * in production does not, because a broken invariant stops it, and these checks also find states that harm no client.
+ */
+export const stepChecks = { areOn: false }

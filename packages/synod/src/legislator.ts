@@ -10,6 +10,7 @@ import { Office } from './election/office.js'
 import { PresidentWatch } from './election/president-watch.js'
 import type { Event } from './events.js'
 import type { Founding } from './founding/founding.js'
+import { stepChecks } from './invariant.js'
 import { LegislatorContext } from './legislator-context.js'
 import { FeatureLevel, type FeatureLevelOptions } from './membership/feature-level.js'
 import { OwnSeat, rollbackReason, type SeatState } from './membership/own-seat.js'
@@ -158,6 +159,7 @@ export class LegislatorCore {
     this.context.now = now
     this.handle(event)
     this.advance()
+    if (stepChecks.areOn) for (const part of [this.log, this.president, this.inquiries]) part.checkInvariants()
     return this.context.takeEffects()
   }
 

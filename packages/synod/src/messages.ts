@@ -82,7 +82,7 @@ export interface Success {
 
 /**
  * Rejects a ballot that is lower than the sender's promise (steps 2 and 4). `hears` is true if the sender sees the
- * author of `promised` acting as president.
+ * author of `promised` acting as president, or as a live candidate.
  */
 export interface Refused {
   readonly type: 'Refused'
@@ -142,7 +142,7 @@ export interface BeatAnswer {
   readonly lawBehind: number
   readonly batch: number
   /**
-   * The `heldTo` (durable commit index) that the sender would recover after a crash. Sent only while a roll change is
+   * The durable commit index: the `heldTo` that the sender would recover after a crash. Sent only while a roll change is
    * not yet settled.
    */
   readonly durableTo?: number

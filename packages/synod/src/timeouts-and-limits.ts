@@ -46,7 +46,7 @@ export interface Bounds {
   readonly chosenBytes: number
   /**
    * The size of the buffer for decrees that cannot be applied yet, in multiples of α (the pipeline depth) and in bytes.
-   * While it is full, a priest votes only for the α decrees after its durable commit index.
+   * While it is full, a priest votes only for the α decrees after the last one that it may apply.
    */
   readonly aheadWindows: number
   readonly aheadBytes: number

@@ -30,8 +30,8 @@ export class Voter {
    */
   onPromised: (ballot: Ballot, proposes: boolean) => void = () => {}
   /**
-   * Reports whether this priest sees the author of `ballot` acting as president. The result is included in Refused
-   * messages.
+   * Reports whether this priest sees the author of `ballot` acting as president, or as a live candidate. The result is
+   * included in Refused messages.
    */
   hearsPresident: (ballot: Ballot) => boolean = () => false
 

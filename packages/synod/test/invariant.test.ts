@@ -3,9 +3,10 @@ import { DecreeLog } from '../src/decrees/decree-log.js'
 import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.js'
 import { BrokenInvariantError } from '../src/invariant.js'
 import { LegislatorContext } from '../src/legislator-context.js'
-import { InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
+import { type BallotInHand, InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
 import { oliveDays, Proposer } from '../src/president/proposals.js'
 import { Voter } from '../src/voter.js'
+import { presidedOver } from './support/scenarios.js'
 
 /** The parts of a legislator, used as no correct core uses them. */
 
@@ -89,4 +90,38 @@ test.each<[what: string, before: Act, wrong: Act]>([
   const legislator = parts()
   before(legislator)
   expect(() => wrong(legislator)).toThrow(BrokenInvariantError)
+})
+
+/** The private parts of a core that presides. */
+interface Internals {
+  readonly log: DecreeLog
+  readonly context: LegislatorContext
+  readonly president: { readonly inHand: BallotInHand }
+  readonly inquiries: { readonly rounds: [object] }
+}
+
+/** Each row damages the state of a president that has x in flight and a read waiting, and then lets it take a step. */
+test.each<[rule: string, damage: (core: Internals) => unknown]>([
+  ['heldTo <= missingAfter', ({ log }) => Object.assign(log, { heldTo: log.passedTo + 1 })],
+  ['known, then written, then synced', ({ log }) => Object.assign(log, { passedToSynced: log.passedTo + 1 })],
+  ['leaves the buffer', ({ log }) => Reflect.get(log, 'entries').set(log.heldTo, log.entry(log.passedTo + 1))],
+  ['present and have passed', ({ log }) => Object.assign(log, { passedTo: 3, knownTo: 3 })],
+  ['only a ballot has decrees in flight', ({ president }) => Object.assign(president, { slips: null })],
+  ['tried last', ({ context }) => context.write({ type: 'LastTried', ballot: ballot(9) })],
+  ['promises a higher ballot', ({ context }) => context.write({ type: 'NextBal', ballot: ballot(9) })],
+  ['announces only', ({ president }) => Object.assign(president.inHand, { announcedTo: 9 })],
+  ['that it has proposed passes', ({ log }) => log.pass(log.passedTo + 1, log.passedTo + 1)],
+  ['votes for its own', ({ log }) => log.recordVotes(run(log.passedTo + 1, 'y'), ballot(1), 0)],
+  ['an inherited petition', ({ president }) => president.inHand.inheritedPetitions.add(9, decreeOf('y'), 9)],
+  ['has not used', ({ log }) => [log.recordVotes(run(3, 'y'), ballot(1), 0), log.pass(3, 3)]],
+  ['where it knows the roll', ({ president }) => Object.assign(president.inHand, { nextNumber: 1_000_000 })],
+  ['a heartbeat that was sent', ({ inquiries }) => Object.assign(inquiries.rounds[0], { beat: 1_000 })],
+  ['a read waits only', ({ inquiries }) => Object.assign(inquiries.rounds[0], { atLeast: 9 })],
+])('the checks after a step find a state that breaks the rule: %s', (rule, damage) => {
+  const chamber = presidedOver()
+  chamber.petition('alpha', 'x')
+  chamber.inquire('alpha')
+  const core = chamber.core('alpha')
+  damage(core as unknown as Internals)
+  expect(() => core.step({ type: 'Watched', isWatched: false }, core.dueAt)).toThrow(rule)
 })

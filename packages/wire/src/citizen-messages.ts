@@ -421,8 +421,7 @@ const makeStatusSchema = () =>
         .optional(),
     }).optional(),
     /**
-     * The durable commit index: all decrees up to here are in the synced ledger. Older releases omit this and the next
-     * two fields.
+     * All decrees up to here have passed and are in the synced ledger. Older releases omit this and the next two fields.
      */
     held: numberSchema.optional(),
     /** The current voting members. `present` is whether this priest sees the member as up and voting. */

@@ -172,7 +172,7 @@ export class Messagebook {
     if (isRecorded(message) && !mayBeWrittenLater(message, nextBal)) this.isUrgent = true
     this.noteMessage(header, message)
     if (!('upTo' in message)) return
-    // The protocol ignores a heartbeat from a ballot lower than the promised one, so do not record its commit index
+    // The protocol refuses a heartbeat from a ballot lower than the promised one, so do not record its commit index
     // `upTo`.
     if (message.type === 'Beat' && compareBallots(message.ballot, nextBal) < 0) return
     const passed = this.votes.receivedPassedUpTo(message.ballot, message.upTo)

@@ -329,7 +329,10 @@ export function lawNotDeterministic(
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }
 
-/** The error for a request whose decree `number` has passed, but which the law did not execute. */
+/**
+ * The error for a request whose decree `number` has passed, but which the law did not execute. An earlier attempt of the
+ * request may have been executed.
+ */
 export function notExecuted(
   kind: Exclude<DecreeOutcome['kind'], 'answered' | 'unanswered' | 'session'>,
   number: number,

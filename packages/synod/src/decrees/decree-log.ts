@@ -9,8 +9,7 @@ import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-
 const FULL = 1_000
 
 /**
- * A buffered entry above `heldTo` (the durable commit index): this priest's latest vote, or a passed decree learnt from
- * a peer.
+ * A buffered entry above `heldTo`: this priest's latest vote, or a passed decree learnt from a peer.
  */
 export type LogEntry = Entry & {
   /** Write position of the entry's ledger record; durable once `context.synced` reaches it. */
@@ -29,7 +28,7 @@ export type LogEntry = Entry & {
  *     |-------------------------------------------------------------|  passed (commit index)
  *                                                 |---------- to be fetched ------|
  *
- * Between steps, these always hold:
+ * Between steps, these always hold (see `checkInvariants`):
  *
  *     durableTo <= heldTo <= missingAfter <= passedTo <= knownTo
  *     durableTo <= passedToSynced <= passedToWritten <= passedTo <= highestPassed
@@ -106,6 +105,24 @@ export class DecreeLog {
     return bytes
   }
 
+  checkInvariants(): void {
+    const { heldTo, missingAfter, passedTo, entries } = this
+    invariant(
+      heldTo <= missingAfter && missingAfter <= passedTo && passedTo <= this.knownTo,
+      'heldTo <= missingAfter <= passedTo <= knownTo',
+    )
+    invariant(
+      this.passedToSynced <= this.passedToWritten && this.passedToWritten <= passedTo,
+      'the commit index is known, then written, then synced',
+    )
+    invariant(!entries.has(heldTo), 'a decree leaves the buffer when it is handed to the law')
+    invariant(
+      passedTo <= Math.max(heldTo, this.lostTo) || entries.get(passedTo)?.passed === true,
+      'the commit index covers only decrees that are present and have passed',
+    )
+    invariant(entries.size > 0 || this.entryBytes === 0, 'an empty buffer has no bytes')
+  }
+
   // Lookups.
 
   entry(number: number): LogEntry | undefined {
@@ -143,8 +160,8 @@ export class DecreeLog {
   }
 
   /**
-   * The `heldTo` (durable commit index) that a restart would recover. It can be lower, because the commit index is
-   * written to the ledger lazily.
+   * The durable commit index: the `heldTo` that a restart would recover. It can be lower than `heldTo`, because the
+   * commit index is written to the ledger lazily.
    */
   get durableTo(): number {
     return Math.min(this.heldTo, this.passedToSynced)

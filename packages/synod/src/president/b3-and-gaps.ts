@@ -229,7 +229,7 @@ export class LastVotes {
   /**
    * Frees the reported votes once all their numbers have passed and are in this priest's ledger. Otherwise they would
    * stay for the whole ballot, possibly months.
-   * @param heldTo this priest's durable commit index
+   * @param heldTo all decrees up to here have passed and are in this priest's synced ledger
    */
   freeVotes(heldTo: number): void {
     if (heldTo < this.highest) return

@@ -153,6 +153,10 @@ export class InheritedPetitions {
     this.context = context
   }
 
+  get numbers(): Iterable<number> {
+    return this.byNumber.keys()
+  }
+
   add(number: number, decree: Decree, tag: Tag): void {
     this.byNumber.set(number, { decree, tag })
   }

@@ -2,6 +2,7 @@ import { type Ballot, sameBallot } from '../ballot.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
 import type { Heartbeats } from '../election/heartbeats.js'
 import type { Event, Tag, Vouch } from '../events.js'
+import { invariant } from '../invariant.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll } from '../membership/rolls-in-force.js'
 import type { President } from './president.js'
@@ -168,6 +169,16 @@ export class LinearizableInquiries {
     // Once half of `ROUNDS_MAX` are in flight, space out further rounds. If a burst used them all, later inquiries
     // would wait a full round trip to start.
     return rounds.length < ROUNDS_MAX / 2 || context.now - last.sentAt >= roundMs / (ROUNDS_MAX / 2)
+  }
+
+  checkInvariants(): void {
+    const { ballot } = this.president
+    invariant(ballot !== null || this.waiting.length === 0, 'inquiries wait only while there is a ballot')
+    for (const round of this.rounds) {
+      invariant(sameBallot(round.ballot, ballot), 'a round belongs to the ballot in hand')
+      invariant(round.beat <= this.heartbeats.lastBeat, 'a round waits for a heartbeat that was sent')
+      invariant(round.atLeast <= this.log.passedTo, 'a read waits only for decrees that have passed')
+    }
   }
 
   private fail(): void {

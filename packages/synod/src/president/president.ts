@@ -2,6 +2,7 @@ import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
 import { type Decree, sameDecree } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
 import type { ResignReason } from '../election/resigning.js'
+import { invariant } from '../invariant.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { LastVote, Refused, Voted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
@@ -17,6 +18,9 @@ import {
   newBallotInHand,
 } from './ballot-in-hand.js'
 import { type Proposal, type Proposed, Proposer } from './proposals.js'
+
+/** `checkInvariants` looks at this many numbers above the commit index, so that its cost does not grow with α. */
+const CHECKED_NUMBERS = 16
 
 /**
  * The proposer of Paxos: steps 1, 3 and 5 of The Part-Time Parliament (sections 2.3 to 3.2). `voter.ts` is the
@@ -232,7 +236,8 @@ export class President {
   }
 
   /**
-   * Handles a rejection from a priest that has promised a higher ballot. Resigns if that ballot's author is presiding.
+   * Handles a rejection from a priest that has promised a higher ballot. Resigns if that priest hears the ballot's
+   * author, as a president or as a live candidate.
    * @returns true if the promise is left over from a failed ballot, so that retrying with a still higher ballot may
    * succeed
    */
@@ -282,6 +287,27 @@ export class President {
 
   private abandon({ tag }: Proposal): void {
     if (tag !== null) this.context.effects.failed.push({ tag, why: 'abandoned' })
+  }
+
+  checkInvariants(): void {
+    const { inHand, log, context } = this
+    const { inFlight } = this.proposer
+    if (inHand === null) return invariant(inFlight.size === 0, 'only a ballot has decrees in flight')
+    const { ballot, status, nextNumber, inheritedPetitions } = inHand
+    invariant(sameBallot(ballot, context.lastTried), 'the ballot in hand is the one that was tried last')
+    invariant(compareBallots(context.nextBal, ballot) <= 0, 'a priest resigns when it promises a higher ballot')
+    invariant(inHand.announcedTo <= log.passedTo, 'a ballot announces only what has passed')
+    for (const { from, value } of inFlight.within(log.heldTo - CHECKED_NUMBERS, log.passedTo + CHECKED_NUMBERS)) {
+      invariant(!log.hasPassed(from), 'a ballot is told when a number that it has proposed passes')
+      const vote = log.prevVote(from)
+      const isOwn = vote !== null && sameBallot(vote.ballot, ballot) && sameDecree(vote.decree, value.decree)
+      invariant(isOwn, 'a priest votes for its own proposals')
+    }
+    for (const number of inheritedPetitions.numbers)
+      invariant(status === 'trying' && !log.hasPassed(number), 'an inherited petition waits only for an open number')
+    if (status === 'trying') return
+    invariant(!log.hasPassed(nextNumber), 'a president resigns when a number passes that it has not used')
+    invariant(nextNumber <= context.rolls.knownTo + 1, 'a president proposes only where it knows the roll')
   }
 
   // Read-only accessors.

@@ -1,0 +1,4 @@
+import { stepChecks } from '../packages/synod/src/invariant.js'
+
+/** Loaded before each test file: every core checks its invariants after each step. */
+stepChecks.areOn = true
