@@ -99,6 +99,10 @@ export class Door implements HttpDoor {
     return { connections: callers.size, streams: this.streams.size, answers }
   }
 
+  lawWentWrong(rightTo: number): void {
+    this.streams.lawWentWrong(rightTo)
+  }
+
   onExchange(exchange: HttpExchange): void {
     const request = new OpenRequest(exchange, this.context)
     this.open.add(request)

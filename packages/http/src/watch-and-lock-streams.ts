@@ -24,12 +24,44 @@ type Stop = { readonly place: WatchOptions['after'] } & (
   | { readonly why: 'lacking'; readonly peers: Peers }
 )
 
+/** Writes the events of one `/v1/watch` request, and withdraws them if they may have been wrong. */
+class Stream {
+  readonly request: OpenRequest
+  /** Whether the stream must continue with the full state. Until it starts over, its events are dropped. */
+  isWrong = false
+  /** The decree and the cursor of the last event written. */
+  private decree = 0
+  private cursor = ''
+
+  constructor(request: OpenRequest) {
+    this.request = request
+  }
+
+  /** @returns as {@link OpenRequest.writeLine} */
+  write(event: WatchEvent): boolean {
+    if (this.isWrong) return true
+    this.decree = event.decree
+    this.cursor = event.cursor
+    return this.request.writeLine(event)
+  }
+
+  /**
+   * Withdraws the events after decree `rightTo`. The reader may leave before this priest can send the right state. So it
+   * gets a cursor at once with which any priest sends the state.
+   */
+  withdrawAfter(rightTo: number): void {
+    if (this.decree <= rightTo || this.request.signal.aborted) return
+    this.write({ kind: 'seen', decree: this.decree, cursor: cursorOf(placeOf(this.cursor)?.parliament ?? null, null) })
+    this.isWrong = true
+  }
+}
+
 /** Serves `/v1/watch`. Each stream is written only as fast as it is read. */
 export class Streams {
   readonly readings: Readings
   private readonly host: HttpHost
   private readonly limits: HttpLimits
-  private readonly open = new Set<OpenRequest>()
+  private readonly open = new Set<Stream>()
   private readonly relays: Relays
   private cancelLook: () => void = () => {}
 
@@ -42,6 +74,10 @@ export class Streams {
 
   get size(): number {
     return this.open.size
+  }
+
+  lawWentWrong(rightTo: number): void {
+    for (const stream of this.open) stream.withdrawAfter(rightTo)
   }
 
   /** Streams one watch. @throws ParliamentError with the reason that the stream did not begin, or ended */
@@ -59,22 +95,24 @@ export class Streams {
     request.beginStream(true)
     if (request.isHead) return request.endStream()
     if (this.open.size === 0) this.look(this.host.clock.now())
-    this.open.add(request)
+    const stream = new Stream(request)
+    this.open.add(stream)
     const { record } = request.caller
     if (record) record.watches += 1
     try {
       for (let place = options.after; !signal.aborted; events = watch(place)) {
-        const stop = await this.writeEvents(request, events, place, (event, after) => this.stopHere(event, after))
+        const stop = await this.writeEvents(stream, events, place, (event, after) => this.stopHere(event, after))
         place = stop.place
         if (stop.why === 'lacking')
-          place = await this.catchUpAt(stop.peers, request, citizen, what, { ...options, after: place })
+          place = await this.catchUpAt(stop.peers, stream, citizen, what, { ...options, after: place })
         if (stop.why === 'long state')
-          place = await writeState(request, citizen, what, { ...stop, clock: this.host.clock })
+          place = await writeState(stream, citizen, what, { ...stop, clock: this.host.clock })
+        if (stream.isWrong) [place, stream.isWrong] = [undefined, false]
       }
       throw signal.reason
     } finally {
       if (record) record.watches -= 1
-      this.open.delete(request)
+      this.open.delete(stream)
       if (this.open.size === 0) this.cancelLook()
     }
   }
@@ -92,11 +130,11 @@ export class Streams {
    * already authorized the same watch.
    * @returns the position at which to resume locally; undefined to resend the full state
    */
-  private catchUpAt(peers: Peers, request: OpenRequest, caller: Citizen, what: Watched, options: WatchOptions) {
-    const { signal } = request
+  private catchUpAt(peers: Peers, stream: Stream, caller: Citizen, what: Watched, options: WatchOptions) {
+    const { signal } = stream.request
     return this.relays.use(peers, async (relay) => {
       let stop: Stop = { why: 'paused', place: options.after }
-      while (stop.why === 'paused' && !signal.aborted) {
+      while (stop.why === 'paused' && !signal.aborted && !stream.isWrong) {
         const events: Events = relay.watch(what, { ...options, after: stop.place, signal })
         const next = async () => {
           const result = await events.next()
@@ -104,7 +142,7 @@ export class Streams {
           return result
         }
         const end = async () => await events.return?.()
-        stop = await this.writeEvents(request, { next, return: end }, stop.place, stopElsewhere).finally(end)
+        stop = await this.writeEvents(stream, { next, return: end }, stop.place, stopElsewhere).finally(end)
       }
       return stop.place
     })
@@ -112,7 +150,7 @@ export class Streams {
 
   /** Writes events until the watch ends, or `stopAt` returns a reason to stop. */
   private async writeEvents(
-    request: OpenRequest,
+    stream: Stream,
     events: Pick<Events, 'next'> & { return?(): Promise<unknown> },
     after: WatchOptions['after'],
     stopAt: (event: WatchEvent, place: WatchOptions['after']) => Stop | null,
@@ -120,9 +158,9 @@ export class Streams {
     let place = after
     // Keep events out of this function's variables, or a thousand idle streams would each retain their last one.
     const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) =>
-      done
+      done || stream.isWrong
         ? ({ why: 'paused', place } as const)
-        : (stopAt(event, place) ?? { cursor: event.cursor, hasRoom: request.writeLine(event) })
+        : (stopAt(event, place) ?? { cursor: event.cursor, hasRoom: stream.write(event) })
     for (;;) {
       const written = await events.next().then(write)
       if ('why' in written) {
@@ -134,7 +172,7 @@ export class Streams {
       // If the HTTP reader stalls, end the underlying watch; `serve` resumes it later. Each open watch buffers its
       // changes, so a thousand stalled ones would fill the heap.
       const cancelStall = this.host.clock.after(STALL_MS, () => void events.return?.())
-      await request.drained()
+      await stream.request.drained()
       cancelStall()
     }
   }
@@ -152,7 +190,7 @@ export class Streams {
       this.look(isInTouch ? now : inTouchAt)
       if (isInTouch || now - inTouchAt < outOfTouchMs) return
       const why = `${host.name} has heard no president for ${outOfTouchMs} ms: go on at another priest, with "after".`
-      for (const request of this.open) request.stop(new ParliamentError('NO_PRESIDENT', why))
+      for (const { request } of this.open) request.stop(new ParliamentError('NO_PRESIDENT', why))
     })
   }
 }
@@ -204,11 +242,12 @@ export async function writeLocks(
  * @returns the state's cursor; undefined if the priest discarded the state too soon
  */
 async function writeState(
-  request: OpenRequest,
+  stream: Stream,
   citizen: Citizen,
   what: Watched,
   { parliament, clock }: { readonly parliament: string | null; readonly clock: HttpHost['clock'] },
 ): Promise<string | undefined> {
+  const { request } = stream
   const { signal } = request
   let after: string | undefined
   const page = (limit?: number) => citizen.page({ prefix: what.prefix }, { level: 'local', after, limit, signal })
@@ -229,7 +268,7 @@ async function writeState(
       first: after === undefined,
       more: next !== null,
     }
-    return { cursor, next, hasRoom: request.writeLine(event) }
+    return { cursor, next, hasRoom: stream.write(event) }
   }
   try {
     for (;;) {

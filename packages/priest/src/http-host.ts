@@ -92,6 +92,8 @@ export interface HttpDoor extends HttpService {
    * timeout.
    */
   finish(done: () => void): void
+  /** Reports that the priest's law has gone wrong, so its watch events after decree `rightTo` may have been wrong. */
+  lawWentWrong?(rightTo: number): void
   close(): void
 }
 

@@ -108,6 +108,8 @@ export interface MemberOptions {
   readonly onTick: (now: number, roll: RollState | null, hearsPresident: boolean) => void
   /** Called with the accounts at the start and on each change, before anything is served from that state. */
   readonly onAccounts: (accounts: Accounts) => void
+  /** Called when the store's law has gone wrong, so that watch events after decree `rightTo` may have been wrong. */
+  readonly onWrongEvents: (rightTo: number) => void
   /** Called when the core has finished leaving. */
   readonly onLeft: () => void
   /** Called once the ledger has recorded that it cannot be trusted, and must never vote again. */
@@ -430,6 +432,7 @@ export class Member implements LoopListener, MemberFacts {
     this.ownLaw?.confirmations.forget()
     this.requestTable.verdictChanged()
     this.store?.watches.verdictChanged()
+    if (this.store && !this.lawKeeper.verdict.mayRead) this.options.onWrongEvents(this.store.history.agreedTo)
   }
 
   /**

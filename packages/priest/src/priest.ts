@@ -654,6 +654,7 @@ export class Priest {
           this.counts.teams.follow(accounts)
           this.access.setAccounts(accounts)
         },
+        onWrongEvents: (rightTo) => this.http?.lawWentWrong?.(rightTo),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
       },

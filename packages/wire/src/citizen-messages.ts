@@ -594,8 +594,16 @@ const replySchema = () =>
     /**
      * Progress report: this connection's started watches have been sent all events up to `decree`, except the watches
      * listed in `behind`. A priest that has lost contact with the president does not send this.
+     *
+     * With `wrong`, it reports no progress: the priest's law has gone wrong, so these watches may have got wrong events,
+     * and must not resume from their positions. Citizens up to 0.13.0 ignore that field.
      */
-    object({ type: z.literal('seen'), decree: numberSchema, behind: z.array(numberSchema).optional() }),
+    object({
+      type: z.literal('seen'),
+      decree: numberSchema,
+      behind: z.array(numberSchema).optional(),
+      wrong: z.array(numberSchema).optional(),
+    }),
   ])
 type ReplyHead = z.infer<ReturnType<typeof replySchema>>
 

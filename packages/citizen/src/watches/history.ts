@@ -2,7 +2,7 @@ import { parseAttached } from '@paxon/law'
 import { badRequest, type CountedPlace, ParliamentError } from '@paxon/wire'
 import { yieldingItems } from '../yielding.js'
 import type { News, Served } from './news.js'
-import { damaged, Reading, type ReadingOptions } from './reading.js'
+import { damaged, Reading, type ReadingOptions, wentWrong } from './reading.js'
 import { KINDS, notPassed, type WatchRequest } from './subscriber.js'
 
 /** What a decree did to a key. */
@@ -131,6 +131,7 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   receive(news: News): void {
     const [after, reachBefore] = [this.after ?? 0, this.#reach]
     if (news.is === 'too old') return this.fail(tooOld(news.by))
+    if (news.is === 'wrong') return this.fail(wentWrong(news.by))
     if (news.is === 'replaced') return this.fail(gone(after))
     if (news.is === 'gap' && this.options.feed.searchElsewhere(this)) return
     if (news.is === 'gap' && after === this.#offered) return this.#beginAfter(null)

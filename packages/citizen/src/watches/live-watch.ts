@@ -67,8 +67,8 @@ const STARTS_OVER = {
    */
   'changes are lost': { unread: 'stay', next: 'it has arrived' },
   /**
-   * The priest sends a full state without being asked. It does so after rebuilding its law, when earlier events may
-   * have been wrong. For a mirror or a lock, it also does so if the state is cheaper to send than the changes.
+   * The priest sends a full state without being asked. Up to 0.13.0 it does so after rebuilding its law, when earlier
+   * events may have been wrong. For a mirror or a lock, it also does so if the state is cheaper to send than the changes.
    */
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
   /** The priest has discarded the remaining pages of a large state, or is unreachable. */
@@ -82,6 +82,8 @@ const STARTS_OVER = {
   'too much is unread': { unread: 'go', next: 'ask after the pause' },
   /** The client has switched to a restored parliament. */
   'the parliament is replaced': { unread: 'go', next: 'the feed asks' },
+  /** The priest's law has gone wrong. The watch may move to another priest before a rebuild has corrected it. */
+  'events may be wrong': { unread: 'go', next: 'ask now' },
   'an assertion has failed': { unread: 'go', next: 'ask now' },
 } as const
 
@@ -184,6 +186,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
         return this.#checkPlace()
       case 'replaced':
         return this.#startOver('the parliament is replaced')
+      case 'wrong':
+        return this.#startOver('events may be wrong')
       case 'too old':
         return this.#broken('every priest that has watches serves one that goes on')
       default:

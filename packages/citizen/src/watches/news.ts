@@ -44,6 +44,8 @@ export type Noticed =
   | { readonly is: 'delayed' }
   /** The citizen has switched to another parliament, as after a restore. */
   | { readonly is: 'replaced' }
+  /** The law of the priest `by` has gone wrong, so its events may have been wrong too. */
+  | { readonly is: 'wrong'; readonly by: string }
 
 type Reply<Type> = Extract<CitizenReply, { type: Type }>
 

@@ -206,6 +206,7 @@ export class OtherPriests {
     if (parliament === null || name === null) return
     if ('decree' in reply) this.#options.lastSeen.update(parliament, reply.decree)
     if (reply.type === 'seen') {
+      for (const id of reply.wrong ?? []) searches.get(id)?.subscriber.receive({ is: 'wrong', by: name })
       const behind = new Set(reply.behind)
       for (const [id, { subscriber, at }] of [...searches]) {
         if (!at?.hasBegun || behind.has(id)) continue

@@ -1,7 +1,7 @@
 import { ChangedKeys, type Effect, isBefore, type Life, parseAttached, type SavedKey } from '@paxon/law'
 import { badRequest, ParliamentError } from '@paxon/wire'
 import type { News, Served } from './news.js'
-import { damaged, Reading, type ReadingOptions } from './reading.js'
+import { damaged, Reading, type ReadingOptions, wentWrong } from './reading.js'
 import { KINDS, type WatchRequest } from './subscriber.js'
 
 /** A key as it was at an earlier time. */
@@ -97,6 +97,7 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
   receive(news: News): void {
     const what = `the state before decree ${this.after + 1}`
     if ((news.is === 'gap' || news.is === 'too old') && this.options.feed.searchElsewhere(this)) return
+    if (news.is === 'wrong') return this.fail(wentWrong(news.by))
     if (news.is === 'too old') return this.fail(tooOld(news.by))
     if (news.is === 'gap') return this.fail(news.isDamaged ? damaged(news.by, what) : this.#outOfReach(what))
     if (news.is === 'state' || news.is === 'replaced') return this.fail(interrupted(what))

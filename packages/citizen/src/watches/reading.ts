@@ -101,3 +101,9 @@ export const damaged = (name: string, what: string): ParliamentError =>
     'STATE_GONE',
     `${name} cannot read ${what}, since its ledger is damaged there: see its log, and look at its disk.`,
   )
+
+export const wentWrong = (name: string): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `${name} has found that its state was wrong, so what it has sent may be wrong too: read it again from the beginning.`,
+  )

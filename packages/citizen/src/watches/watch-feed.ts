@@ -182,7 +182,9 @@ export class WatchFeed implements Watching {
     if (connection !== this.#current) return false
     const more = 'body' in reply && this.#window?.took(reply.body, this.#options.clock.now())
     if (more) connection.send([more])
-    if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
+    if (reply.type === 'seen' && reply.wrong !== undefined)
+      for (const id of reply.wrong) this.#followed.get(id)?.subscriber.receive({ is: 'wrong', by: connection.name })
+    else if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
     const followed = 'id' in reply ? this.#followed.get(reply.id) : undefined
     if (followed === undefined) return false
     // Record the reply before the subscriber sees it. A first reply tells the citizen which parliament it is in, and

@@ -350,24 +350,27 @@ export class Watches {
   }
 
   /**
-   * Called when the law becomes readable or unreadable.
-   * - If the law is being rebuilt, the events sent since the last majority-agreed snapshot may have been wrong. Watches
-   *   that got that far will be sent the full state after the rebuild.
+   * Called when the law becomes readable or unreadable. In the second case, the events sent since the last
+   * majority-agreed snapshot may have been wrong. Citizens are told at once, since they may leave this priest.
+   * - If the law is being rebuilt, watches that got that far and are still here get the full state afterwards.
    * - If the law will not recover, all watches fail, and citizens must use another priest.
    */
   verdictChanged(): void {
     this.copies.clear()
-    if (this.options.keeper.verdict.action === 'wait') {
-      this.catchUp.reset()
-      const { agreedTo } = this.options.history
-      const isRight = (watch: Watch) => this.catchUp.readers.has(watch) && (watch.after ?? 0) <= agreedTo
-      for (const watch of this.all())
-        if (!this.waiting.has(watch)) this.fallBehind(watch, isRight(watch) ? watch.after : null)
-      return
-    }
     const refusal = this.refusalForState()
-    if (refusal === null) this.options.scheduler.wake()
-    else this.endAll(refusal)
+    if (refusal === null) return this.options.scheduler.wake()
+    const { agreedTo } = this.options.history
+    const isRight = (watch: Watch) =>
+      this.waiting.has(watch) || (this.catchUp.readers.has(watch) && watch.after !== null && watch.after <= agreedTo)
+    for (const [watcher, own] of this.byWatcher) {
+      const wrong = [...own.values()].filter((watch) => !isRight(watch)).map(({ id }) => id)
+      if (wrong.length > 0 && watcher.version >= CHANGES_VERSION)
+        watcher.push({ type: 'seen', decree: 0, behind: [...own.keys()], wrong })
+    }
+    if (this.options.keeper.verdict.action !== 'wait') return this.endAll(refusal)
+    this.catchUp.reset()
+    for (const watch of this.all())
+      if (!this.waiting.has(watch)) this.fallBehind(watch, isRight(watch) ? watch.after : null)
   }
 
   tick(now: number): void {

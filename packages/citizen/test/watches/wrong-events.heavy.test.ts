@@ -1,0 +1,59 @@
+import { KeyValueLaw } from '@paxon/law'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+/** A follower whose memory a test can damage, and a client that is connected to it and knows the other priests. */
+async function setUp() {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const done = <T>(call: Promise<T>) => settled(island, call)
+  const { president, follower } = island
+  const law = new KeyValueLaw()
+  follower.kill()
+  void follower.start({ law })
+  await island.pass(1_500)
+  const writer = citizenOf(island, [president.name])
+  await done(writer.put('epoch', '10'))
+  const reader = citizenOf(island, [follower.name, ...island.names.filter((name) => name !== follower.name)])
+  return {
+    ...{ island, done, writer, reader, follower },
+    /** Makes the follower count from 50. Its ledger is read no more, so that the rebuild does not end. */
+    async goWrong() {
+      await island.pass(500)
+      Reflect.get(law, 'entries').get('epoch').value = '50'
+      Reflect.get(follower.priest as object, 'parts').ledger.read = () => {}
+      await done(writer.increment('epoch'))
+      await island.until(() => follower.status.law?.state === 'rebuilding')
+    },
+  }
+}
+
+test('a watch and a mirror that got a wrong event are corrected by the priest to which they move', async () => {
+  const { island, done, reader, follower, goWrong } = await setUp()
+  const mirror = reader.mirror({ key: 'epoch' })
+  const [mirrored, watched]: [unknown[], unknown[]] = [[], []]
+  mirror.onChange(([change]) => mirrored.push(change?.value))
+  await done(mirror.ready)
+  void (async () => {
+    for await (const event of reader.watch({ key: 'epoch' }))
+      if (event.kind !== 'seen') watched.push((event.kind === 'state' ? event.entries : event.changes)[0]?.value)
+  })()
+  await goWrong()
+  await island.pass(10_000)
+  const all = ['10', '51', '11']
+  expect({ mirrored, watched, inTouch: mirror.inTouch }).toEqual({ mirrored: all, watched: all, inTouch: true })
+  expect(follower.status.law?.state).toBe('rebuilding')
+  reader.close()
+})
+
+test('a history that may have had wrong changes does not go on at another priest', async () => {
+  const { island, done, writer, reader, goWrong } = await setUp()
+  for (let i = 0; i < 20; i++) await done(writer.put('large', 'x'.repeat(500_000)))
+  const changes = reader.history({ key: 'large' })[Symbol.asyncIterator]()
+  await done(changes.next())
+  await goWrong()
+  const readRest = async () => {
+    while (!(await changes.next()).done);
+  }
+  expect(await failure(island, readRest())).toEqual(said('STATE_GONE', 'none'))
+  reader.close()
+})

@@ -1,0 +1,56 @@
+import type { HttpHost } from '@paxon/priest'
+import { eventually } from '../../../testing/eventually.js'
+import { HttpIsland, linesOf } from '../../../testing/http/http-island.js'
+
+interface Inside extends Pick<HttpHost, 'peersFor'> {
+  readonly law: { entries: { get(key: string): { value: string } } }
+  readonly member: { store: { history: object } }
+  readonly parts: { ledger: { read(): void } }
+}
+
+let island: HttpIsland
+afterEach(() => island.stop())
+
+/** Opens a stream at a priest that then sends 51 in place of 11. */
+async function wrongStream(prepare: (priest: Inside) => void) {
+  island = await HttpIsland.start({ priests: 3, limits: { outOfTouchMs: 1_000 } })
+  const priest = island.priest as unknown as Inside
+  await island.citizen().put('epoch', '10')
+  await island.inStep()
+  const lines = linesOf(await island.open('/v1/watch?key=epoch'))
+  expect((await lines.next()).value).toMatchObject({ entries: [{ value: '10' }] })
+  prepare(priest)
+  priest.law.entries.get('epoch').value = '50'
+  void island
+    .citizen(island.priests[1])
+    .increment('epoch')
+    .catch(() => {})
+  for (;;) {
+    const { value } = await lines.next()
+    if (value.kind === 'seen') continue
+    expect(value).toMatchObject({ changes: [{ value: '51' }] })
+    return { lines, cursor: value.cursor }
+  }
+}
+
+test('the state that corrects a stream is not taken for a gap in the history', async () => {
+  const { lines } = await wrongStream((priest) => {
+    const { history } = priest.member.store
+    // As if the history had been cut after the stream's last line.
+    Object.assign(history, { lacksAfter: () => true })
+    expect(priest.peersFor(0)).not.toBeNull()
+  })
+  await eventually('a rebuild', () => island.logged.some(({ event }) => event === 'law rebuilt'))
+  await island.citizen().put('epoch', '12')
+  for await (const line of lines) if (line.kind !== 'seen') return expect(line).toMatchObject({ kind: 'state' })
+  throw new Error('the stream has ended')
+})
+
+test('a stream that ends during the rebuild leaves a cursor that gets the state elsewhere', async () => {
+  let { lines, cursor } = await wrongStream((priest) => {
+    priest.parts.ledger.read = () => {}
+  })
+  for await (const line of lines) cursor = line.cursor ?? cursor
+  const other = island.citizen(island.priests[1]).watch({ key: 'epoch' }, { after: cursor })
+  expect((await other.next()).value).toMatchObject({ kind: 'state', entries: [{ value: '11' }] })
+})
