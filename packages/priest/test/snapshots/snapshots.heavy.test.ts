@@ -334,7 +334,8 @@ test('a parliament of level 1 saves and cuts once all priests are upgraded', asy
   }
   await island.until(() => hosts(island).every(({ status }) => status.level === LATEST_LEVEL))
   await untilCut(island, await Writer.at(island, island.host('alpha')), hosts(island))
-  expect(new Set(hosts(island).map(({ status }) => status.snapshot?.state))).toEqual(new Set(['agreed']))
+  // The last writes may have begun another snapshot, which the priests have yet to compare.
+  await island.until(() => hosts(island).every(({ status }) => status.snapshot?.state === 'agreed'))
 })
 
 /** A law of a user whose state is one number, saved in pieces. */
