@@ -88,9 +88,17 @@ export function signalIn(options: unknown): AbortSignal | undefined {
 interface Unwritten extends ReturnType<typeof settleable> {
   readonly value: string
   isSent: boolean
+  /** Whether a write of this value has ended with an unknown outcome. */
+  isDoubtful: boolean
 }
 
 const outcomeOf = ({ isSent }: Unwritten): Outcome => (isSent ? 'unknown' : 'none')
+
+/** Returns the error for a `set`. An error of a later request says nothing about an earlier write of the value. */
+const errorFor = ({ isDoubtful }: Unwritten, error: unknown): unknown =>
+  isDoubtful && error instanceof ParliamentError && error.outcome === 'none'
+    ? new ParliamentError(error.code, error.message, 'unknown', { cause: error, reason: error.reason })
+    : error
 
 type Writer = Pick<Got, 'version' | 'lease'>
 
@@ -141,7 +149,7 @@ class KeptKey {
   set(value: string, signal?: AbortSignal): Promise<void> {
     if (this.#endError !== null) throw this.#endError('none')
     bodyOf(this.#writeOf(value, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
-    const call = { ...settleable(), value, isSent: false }
+    const call = { ...settleable(), value, isSent: false, isDoubtful: false }
     this.#unwritten.add(call)
     noteWrite(this.#key)
     this.#wake()
@@ -163,7 +171,7 @@ class KeptKey {
       this.#endError = () => error
       throw error
     } finally {
-      for (const call of this.#unwritten) call.reject(this.#endError?.(outcomeOf(call)))
+      for (const call of this.#unwritten) call.reject(errorFor(call, this.#endError?.(outcomeOf(call))))
       this.#unwritten.clear()
       const deadlineMs = Math.min(this.#ttlMs, this.#parts.calls.deadlineMs(this.#options.deadlineMs))
       const leases = [...new Set([this.#lease, ...this.#leases.values()])]
@@ -245,11 +253,12 @@ class KeptKey {
     const write = this.#writeOf(value, got.version, lease.id)
     const { ok, decree } = await tryWrite(calls, write, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
+      if (latest !== undefined && error.outcome === 'unknown') latest.isDoubtful = true
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
       // The value is too large: reject only this `set`, and keep the previous value. `set` cannot detect this in
       // advance, since older priests have a lower limit.
       this.#unwritten.delete(latest)
-      latest.reject(error)
+      latest.reject(errorFor(latest, error))
       return { ok: false, decree: 0 }
     })
     if (!ok) return false

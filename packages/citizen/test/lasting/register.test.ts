@@ -1,5 +1,7 @@
 import { z } from 'zod'
+import { errorReply, FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.js'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { failure, World } from '../../../../testing/citizen/world.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 
 const ttlMs = 1_000
@@ -132,4 +134,22 @@ test('it waits for room in a full store, with growing pauses', async () => {
   await island.pass(3_000)
   expect(onError).toHaveBeenCalledTimes(6)
   await soon(Promise.all([bob.limitPrefix('n/', null), registering]))
+})
+
+test('a value that may have been written is not reported as unwritten when an error ends the registration', async () => {
+  const world = new World(1)
+  const alpha = new FakePriest(world, 'alpha', new FakeParliament(undefined, 4), { script: serving })
+  const options = { deadlineMs: 500, onError() {} }
+  const registration = await world.until(world.citizen({ at: alpha.url }).register('a', 'first', options))
+  registration.done.catch(() => {})
+  // The write passes, but its answer is lost. Then the client loses its rights.
+  alpha.script = (request, ...rest) => {
+    const reply = serving(request, ...rest)
+    return request.type === 'petition' ? null : reply
+  }
+  world.after(400, () => {
+    alpha.script = (request) => ('id' in request ? errorReply(request.id, 'FORBIDDEN') : alpha.answer(request))
+  })
+  expect(await failure(world, registration.set('second'))).toEqual({ code: 'FORBIDDEN', outcome: 'unknown' })
+  expect(alpha.parliament.executed.join()).toContain('second')
 })
