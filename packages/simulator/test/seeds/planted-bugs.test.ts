@@ -1,5 +1,6 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
+import { Call } from '../../../citizen/src/calls/call.js'
 import { type Holder, KeyValueLaw } from '../../../law/src/index.js'
 import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
@@ -45,6 +46,18 @@ const hasty = (disk: SimulatedDisk): Disk =>
   })
 
 describe('a planted bug is found:', () => {
+  it('a write does not wait until it can fence one of unknown outcome', async () => {
+    jest.spyOn(Call.prototype, 'awaitsOlderIn').mockReturnValue(false)
+    // It takes concurrent writes with different deadlines, and a link between priests that stalls briefly.
+    const changePlan = (plan: Plan): Plan => {
+      const at = plan.priests.map(({ name }) => name)
+      const busy = { at, learn: false, inFlight: 4, thinkMs: 50, deadlineMs: [20, 1_000], reconnectMs: null } as const
+      const citizens = plan.citizens.slice(0, 3).map((citizen) => ({ ...citizen, ...busy }))
+      return { ...only({ cut: 300 })(plan), faultMs: [200, 600], citizens }
+    }
+    expect((await firstFailure({ changePlan })).why).toMatch(/after the later write/)
+  })
+
   it('a disk reports a sync before the data is durable, and the power fails', async () => {
     const { ending } = await firstFailure({ wrapDisk: hasty, changePlan: only({ 'power loss of all': 600 }) })
     expect(ending).toBe('wrong')
