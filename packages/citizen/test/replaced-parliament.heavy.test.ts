@@ -1,3 +1,4 @@
+import { utf8 } from '@paxon/wire'
 import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
@@ -132,6 +133,35 @@ describe('after a restore', () => {
     await world.until(running)
     expect(await world.until(bob.runOnce('job', () => 'second'))).toEqual({ ran: false, result: 'first' })
   })
+})
+
+test('the commands of a law are checked again, since one that the new law lacks would halt the priests', async () => {
+  const world = new World(1)
+  const priest = (id: string, command: readonly string[]) => {
+    const alpha = new FakePriest(world, 'alpha', new FakeParliament(id))
+    alpha.script = (request) => {
+      const reply = alpha.answer(request)
+      const told =
+        request.type === 'inquiry' ? { command, question: [], hasTerms: true } : { result: 'done', wrote: '' }
+      return reply?.type === 'answer' && request.type !== 'session'
+        ? { ...reply, body: utf8(JSON.stringify(told)) }
+        : reply
+    }
+    return alpha
+  }
+  const old = priest('a'.repeat(32), ['deposit', 'gift'])
+  type Commands = Record<'deposit' | 'gift', () => string>
+  const { commands } = world
+    .citizen({ at: old.url, followRestore: true })
+    .law<{ commands: Commands; questions: Record<never, never> }>()
+  await world.until(Promise.all([commands.deposit(), commands.gift()]))
+  old.kill()
+  await world.pass(10)
+  const [deposit, gift] = [commands.deposit(), commands.gift()]
+  const next = priest(OTHER, ['deposit'])
+  expect(await failure(world, gift)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+  expect(await world.until(deposit)).toBe('done')
+  expect(next.asked('petition')).toHaveLength(1)
 })
 
 describe('after a new founding, where equal numbers mean other things,', () => {

@@ -16,8 +16,10 @@ import { askEach } from '../connection/ask-each.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { limitsIn, stepOf } from '../deadline.js'
 import { refuseFence } from '../keys/fence.js'
+import { TimeBudget } from '../keys/time-budget.js'
 import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
+import type { Era } from '../premises.js'
 import type { Answer } from './call.js'
 import type { Caller } from './caller.js'
 
@@ -41,8 +43,11 @@ export class NamedCalls {
   readonly #calls: Caller
   readonly #end: OrderlyEnd
   readonly #search: SearchOptions
-  /** Names that the law is known to have. Failed checks are not cached, since an upgraded law may gain names. */
-  readonly #checked = { command: new Set<string>(), question: new Set<string>() }
+  /**
+   * Names that the law of each parliament is known to have. Failed checks are not cached, since an upgraded law may gain
+   * names.
+   */
+  readonly #checked = new WeakMap<Era, Record<CallKind, Set<string>>>()
   /**
    * Keeps calls in order. The first call of a command waits while we check that the law has that command, and later
    * calls must not overtake it. This promise resolves once all waiting calls are sent; null if none waits.
@@ -76,12 +81,27 @@ export class NamedCalls {
 
   async #call(kind: CallKind, name: string, args: unknown[], options: InquiryOptions): Promise<unknown> {
     const body = bodyOf(kind, name, args)
+    const { clock, chance, followRestore } = this.#search
+    if (!followRestore) return this.#checkAndSend(kind, name, body, options)
+    // The law of another parliament may lack the command, and its priests would halt on it.
+    const budget = new TimeBudget({ calls: this.#calls, clock, chance }, options)
+    return budget.inOneParliament(() => this.#checkAndSend(kind, name, body, { ...options, ...budget.rest() }))
+  }
+
+  #checkedNames(kind: CallKind): Set<string> {
+    const { parliament } = this.#calls.eras()
+    const checked = this.#checked.get(parliament) ?? { command: new Set<string>(), question: new Set<string>() }
+    this.#checked.set(parliament, checked)
+    return checked[kind]
+  }
+
+  async #checkAndSend(kind: CallKind, name: string, body: Uint8Array, options: InquiryOptions): Promise<unknown> {
     const read = (answer: Answer) => resultOf(kind, name, answer)
     const send = (limits: CallOptions) =>
       kind === 'command'
         ? this.#calls.petition(() => body, limits, read)
         : this.#calls.inquiry(() => body, { ...options, ...limits }, read)
-    const isChecked = this.#checked[kind].has(name)
+    const isChecked = this.#checkedNames(kind).has(name)
     const before = this.#line
     if ((kind === 'question' && options.level !== 'decree') || (isChecked && before === null)) return send(options)
 
@@ -108,6 +128,7 @@ export class NamedCalls {
    * would halt on it.
    */
   async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
+    const checked = this.#checkedNames(kind)
     const { [kind]: names, by, hasTerms } = await namesAt(this.#calls, whole)
     if (!names.includes(name)) {
       const known = names.length === 0 ? 'none' : names.slice(0, NAMES_SHOWN_MAX).join(', ')
@@ -115,14 +136,14 @@ export class NamedCalls {
         `The law of ${by} has no ${kind} ${quoted(name)}. It has ${known}${names[NAMES_SHOWN_MAX] ? ', …' : '.'}`,
       )
     }
-    if (hasTerms) this.#checked[kind].add(name)
-    if (this.#checked[kind].has(name)) return
+    if (hasTerms) checked.add(name)
+    if (checked.has(name)) return
     this.#askingAll ??= this.#askAll(whole.deadlineMs / 2).finally(() => {
       this.#askingAll = null
     })
     const older = (await this.#askingAll).find((priest) => priest?.[kind].includes(name) === false)
     if (older) throw badRequest(`The law of ${older.by} has no ${kind} ${quoted(name)}: upgrade all priests first.`)
-    this.#checked[kind].add(name)
+    checked.add(name)
   }
 
   async #askAll(msMax: number): Promise<readonly (NamesAt | null)[]> {
