@@ -300,4 +300,56 @@ export const PAST_FAULTS = [
     edit: ['packages/god/src/backup/refound.ts', 'isMajority ? missing : missingOrVoid', 'missing'],
     test: ['packages/god/test/backup/refound.heavy.test.ts', 'decrees that have no effect are missing too'],
   },
+  // An older open write kept a retry from fencing its first attempt, which then undid later writes.
+  {
+    name: 'unfenced-write',
+    fix: '5adff0f7',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/calls/send-queue.ts', 'else call.fences = this.#uncertain', ''],
+    test: ['packages/citizen/test/calls/fence.test.ts', 'cannot undo a later one'],
+  },
+  // A release inside a release sent two unlocks, and the second made the client forget a later hold.
+  {
+    name: 'nested-release',
+    fix: 'e8648be1',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/locks/locks.ts', 'released ??= this.#release(', 'released = this.#release('],
+    test: ['packages/citizen/test/locks/nested-release.test.ts', 'sends no second unlock'],
+  },
+  // After a restore, a released lock came back with a lower token.
+  {
+    name: 'restored-lock',
+    fix: '1cb526de',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/parts.ts', 'lastSeen.onForgotten(() => leases.parliamentReplaced())', ''],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'comes back with a higher token'],
+  },
+  // `atomically` returned a state that was made of the reads of two parliaments.
+  {
+    name: 'two-parliaments',
+    fix: '1cb526de',
+    harm: 'wrong answer',
+    edit: [
+      'packages/citizen/src/keys/time-budget.ts',
+      "restingOn(given, [new Premise('WRONG_PARLIAMENT', parliament)])",
+      'given',
+    ],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'does not combine the reads'],
+  },
+  // After a new founding, a client used and ended another's lease with the same number.
+  {
+    name: 'foreign-lease',
+    fix: '1cb526de',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/connection/last-seen.ts', "if (decree < RESTORED_FROM) this.#end('lineage')", ''],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'neither ends nor uses'],
+  },
+  // A registration reported a value as unwritten although it had passed.
+  {
+    name: 'written-registration',
+    fix: 'd8d5fb95',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/lasting/register.ts', 'latest.isDoubtful = true', 'latest.isDoubtful = false'],
+    test: ['packages/citizen/test/lasting/register.test.ts', 'is not reported as unwritten'],
+  },
 ]
