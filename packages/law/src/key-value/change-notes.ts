@@ -1,5 +1,6 @@
 import { decodeUtf8 } from '../encoding.js'
 import { decodeEnvelope } from '../executor/envelope.js'
+import { FIRST_LEVEL } from '../feature-level.js'
 import { type Operation, readOperation } from '../operations/operations.js'
 import { encodeJson } from '../plain-json.js'
 import type { Change, KeyChange } from './key-value-law.js'
@@ -63,8 +64,12 @@ export function changesByNote(note: Uint8Array, decree: Uint8Array, version: num
 const stepsOf = (operation: Operation | null) =>
   operation !== null && 'then' in operation ? [...operation.then, ...operation.else] : []
 
+/** Returns the operation of a decree that has changed keys, whatever the feature level was then. */
 export function operationIn(decree: Uint8Array): Operation | null {
   const envelope = decodeEnvelope(decree)
-  const operation = envelope?.kind === 'decree' ? readOperation(envelope.body) : null
+  if (envelope?.kind !== 'decree') return null
+  const latest = readOperation(envelope.body)
+  // Early feature levels ignore the field `lease` of a put, so they have applied puts that are malformed today.
+  const operation = typeof latest === 'string' ? readOperation(envelope.body, FIRST_LEVEL) : latest
   return typeof operation === 'string' ? null : operation
 }

@@ -1,0 +1,13 @@
+import { encodeUtf8 } from '../../src/encoding.js'
+import { encodeEnvelope } from '../../src/executor/envelope.js'
+import { FIRST_LEVEL } from '../../src/feature-level.js'
+import { changesByNote, noteOf } from '../../src/key-value/change-notes.js'
+import { type Operation, readOperation } from '../../src/operations/operations.js'
+
+test('the note of a put fits although a later feature level would refuse that put', () => {
+  const body = encodeUtf8('{"op":"put","key":"k","value":"v","lease":"none"}')
+  const changes = [{ key: 'k', value: 'v', version: 7 }]
+  const note = noteOf(changes, readOperation(body, FIRST_LEVEL) as Operation)
+  const decree = encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body })
+  expect(changesByNote(note, decree, 7)).toEqual(changes)
+})
