@@ -379,12 +379,12 @@ describe('while a law is rebuilt', () => {
   })
 
   /** The law is put back to its first state, and stays there while its disk is slow. */
-  async function beginRebuild(): Promise<void> {
+  async function beginRebuild(slowDown: (host: Host) => unknown = stall): Promise<void> {
     twisted = rebuilt
     const { decree } = await done(admin.put('filler', '1'))
     await island.until(() => rebuilt.status.applied >= decree)
     twisted = null
-    stall(rebuilt)
+    slowDown(rebuilt)
     await island.until(() => rebuilt.status.law?.state === 'rebuilding')
   }
 
@@ -437,6 +437,21 @@ describe('while a law is rebuilt', () => {
         .match(/\w+\/lock/g),
     ).toEqual(['billing/lock'])
     await endRebuild()
+  })
+
+  test('a president does not judge a renewal by the state from which it rebuilds', async () => {
+    rebuilt = island.president
+    const added = await add()
+    await done(clientOf(added, rebuilt).acquire('jobs/lock', { ttlMs: 60_000 }))
+    const lease = await leaseOf('jobs/lock')
+    await done(admin.accounts.set('billing', { write: ['billing/'] }))
+    const client = clientOf(added, rebuilt)
+    await done(client.get('billing/a'))
+    await beginRebuild((host) => Object.assign(host, { syncMs: () => 100 }))
+    const renewing = client.inquire(renewQuestion([lease]))
+    await island.pass(20)
+    await endRebuild()
+    expect(Buffer.from((await done(renewing)).answer).toString()).toBe('{"leases":[null]}')
   })
 })
 

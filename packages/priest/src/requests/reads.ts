@@ -189,7 +189,7 @@ export class Reads {
     if (request === undefined) return
     invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
     if (request.effect !== null && this.failIfStale(request)) return
-    if (request.effect !== null) this.narrowRenewal(request)
+    if (request.effect?.isPossible()) this.narrowRenewal(request)
     // Requeue a lease renewal that cannot take effect now. A new ballot or a decree may have intervened since the
     // heartbeats were sent.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)

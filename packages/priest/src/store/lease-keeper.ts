@@ -99,14 +99,16 @@ export class LeaseKeeper implements Proposer {
     }
   }
 
-  /** Whether these leases can be renewed at present. If not, the renewal waits for a decree in flight. */
+  /** Whether these leases can be renewed at present. If not, the renewal waits for a decree or a rebuild. */
   mayRenew(leases: readonly number[]): boolean {
     this.followBallot()
     const { keeper } = this.options
+    // A law that is being rebuilt has an old state, which cannot tell whether a lease's owner may still renew it.
+    if (!keeper.verdict.mayRead) return false
     // If all these leases have ended, there is nothing to wait for. A lease's id is the number of the decree that
     // creates it, so an id above the last applied decree is a future lease, not an ended one.
     const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
-    if (keeper.verdict.mayRead && leases.every(hasEnded)) return true
+    if (leases.every(hasEnded)) return true
     if (!this.isNamed) return false
     const { underWay } = this
     return underWay === null || !leases.some((lease) => underWay.leases.has(lease))

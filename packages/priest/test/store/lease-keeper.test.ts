@@ -269,7 +269,7 @@ describe('no lease ends early', () => {
     bench.law.verdict = verdictOn({ ...NO_TROUBLE, isRebuilding: true })
     bench.leases.ttls.clear()
     bench.run(TTL_MS)
-    expect(bench.keeper.renew([7])).toBe(true)
+    expect(bench.keeper.renew([7])).toBe(false)
     bench.law.verdict = verdictOn(NO_TROUBLE)
     bench.leases.ttls.set(7, TTL_MS)
     bench.run(TTL_MS / 2)
