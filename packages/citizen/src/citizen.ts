@@ -565,9 +565,9 @@ export class Citizen implements Record<StepName, unknown> {
    * Watches a key, or all keys with a prefix. It first yields their state, as fresh as a {@link get} unless marked
    * `unconfirmed`, and then each change, once and in order, however slowly you read.
    *
-   * The state is sent again if no reachable priest has the missed changes in its history, after a restore, or if a
-   * priest had to rebuild its state. Without a majority a watch just goes silent; a {@link mirror} detects that.
-   * `break`, `signal` and {@link close} end the loop.
+   * The state is sent again after a restore, if a priest may have sent wrong events, or if the missed changes are in
+   * the history of no priest that is reachable and in touch with the others. Without a majority a watch just goes
+   * silent; a {@link mirror} detects that. `break`, `signal` and {@link close} end the loop.
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest serves the watch before the deadline; `BAD_REQUEST`
    * if decree `after` has not passed yet; later `WRONG_PARLIAMENT` or `WRONG_SECRET` if all priests refuse this citizen
    * @example for await (const event of citizen.watch({ key: 'colour' })) {
@@ -592,7 +592,8 @@ export class Citizen implements Record<StepName, unknown> {
    * Yields a key, or all keys with a prefix, as they were just before a given decree in the history, ordered as in
    * {@link list}. This includes values written before the history begins. The result is complete only if the loop does
    * not throw.
-   * @throws ParliamentError in the loop: `STATE_GONE` if no reachable priest's history goes back that far
+   * @throws ParliamentError in the loop: `STATE_GONE` if no priest in touch with the others has a history that goes
+   * back that far
    * @example for await (const { value } of citizen.past({ key: 'colour' }, { before: 1 })) console.log(value)
    */
   past(what: Watched, options: PastOptions): AsyncIterableIterator<PastEntry, undefined> {

@@ -126,6 +126,9 @@ export interface FinishRotationOptions extends CallOptions {
  * a majority. All methods but `access` also ask every priest for its clients and the names in its rights file. That
  * takes up to 2 s while a priest is absent.
  *
+ * Once a call has revoked access, no later call can use that access to write, renew a lease or read linearizably. A
+ * priest that lags, as with a new disk, may still serve it data from before the revocation.
+ *
  * Calls reject like `put`, and also with:
  * - `FORBIDDEN` without the main secret.
  * - `USAGE` without any secret, or on a priest embedded in the same program.
@@ -138,7 +141,7 @@ export interface Accounts {
    */
   add(name: string, settings: AccountSettings, options?: CallOptions): Promise<AccountChanged & AccountAccess>
   /**
-   * Replaces the given settings. Once it resolves, no later call can use a prefix that was revoked.
+   * Replaces the given settings. That revokes the prefixes that the account no longer has.
    * @returns `isNarrowed` is true if any prefix was revoked, and `lost` lists those prefixes
    */
   set(
@@ -156,7 +159,7 @@ export interface Accounts {
     options?: CallOptions,
   ): Promise<AccountChanged & AccountAccess & { readonly wasRotating: boolean }>
   /**
-   * Revokes the account's older secret. Once it resolves, no later call can use that secret.
+   * Revokes the account's older secret.
    * @returns `olderSecretUses` lists programs that have used the older secret and may still have it; empty with `force`
    * @throws ParliamentError `BAD_REQUEST` if the account has only one secret, or if the older one is used by a
    * connected client or is not known to have been unused for `unusedForMs`
@@ -165,9 +168,7 @@ export interface Accounts {
     name: string,
     options?: FinishRotationOptions,
   ): Promise<AccountChanged & Pick<ListedAccount, 'olderSecretUses'>>
-  /**
-   * Removes an account. Once it resolves, no later call can use its secrets. Its keys remain, and its leases expire.
-   */
+  /** Removes an account, and revokes its secrets. Its keys remain, and its leases expire. */
   remove(name: string, options?: CallOptions): Promise<AccountChanged>
   /** Lists all accounts, with their quotas and the clients that use their secrets. */
   list(options?: CallOptions): Promise<AccountList>

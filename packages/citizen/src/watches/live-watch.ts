@@ -62,7 +62,7 @@ type Phase =
  */
 const STARTS_OVER = {
   /**
-   * No reachable priest still has the changes that the watch needs next. For a mirror, it is enough that its own priest
+   * No priest has served the changes that the watch needs next. For a mirror, it is enough that its own priest
    * lacks them.
    */
   'changes are lost': { unread: 'stay', next: 'it has arrived' },

@@ -41,7 +41,7 @@ interface Visit {
 
 /**
  * Fetches the changes that a watch's own priest lacks, for example because it has installed a snapshot. It asks the
- * other priests one at a time, over separate connections. If none that can be reached has the changes, and there is no
+ * other priests one at a time, over separate connections. If none of them serves the changes, and there is no
  * outage, the watch falls back to the full state.
  */
 export class OtherPriests {

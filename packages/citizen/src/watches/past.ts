@@ -131,7 +131,7 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
     const oldest = isKnown ? ` The oldest that one has is that before decree ${this.#oldest}.` : ''
     return new ParliamentError(
       'STATE_GONE',
-      `No priest that can be reached has ${what} any more.${oldest} For an earlier one, export a backup from that time.`,
+      `No priest that answered has ${what} any more.${oldest} For an earlier one, export a backup from that time.`,
     )
   }
 }

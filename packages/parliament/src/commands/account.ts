@@ -142,7 +142,7 @@ const remove = command({
   describe: 'shut an account out at every priest; its keys stay',
   settings: citizenSettings,
   args,
-  examples: [['account remove billing', 'no later call with its URL works']],
+  examples: [['account remove billing', 'its URL can no longer write, or read new data']],
   run: async ({ values, args: { name = '' }, json }) => {
     const removed = await withAccounts(values, (accounts, signal) => accounts.remove(name, { signal }))
     return printChange(json, removed, `the account ${name} is removed`)
