@@ -352,4 +352,79 @@ export const PAST_FAULTS = [
     edit: ['packages/citizen/src/lasting/register.ts', 'latest.isDoubtful = true', 'latest.isDoubtful = false'],
     test: ['packages/citizen/test/lasting/register.test.ts', 'is not reported as unwritten'],
   },
+  // A delayed attempt of `pauseLaw` paused the law again after `resumeLaw` had succeeded.
+  {
+    name: 'late-pause',
+    fix: 'dacb5640',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/law/amendments.ts', 'Math.min(amendedAt, beganAt)', 'amendedAt'],
+    test: ['packages/citizen/test/calls/pause-law.heavy.test.ts', 'is not applied late'],
+  },
+  // A priest that was restarted with an edited law stayed trusted when the change was called off.
+  {
+    name: 'restarted-witness',
+    fix: 'dacb5640',
+    harm: 'wrong answer',
+    edit: [
+      'packages/priest/src/law/amendments.ts',
+      'birthsOf(hasPassedPause)',
+      'birthsOf(({ ownLaw }) => (ownLaw?.loadedAt ?? 0) < pausedAt)',
+    ],
+    test: [
+      'packages/parliament/test/citizens/changed-law.heavy.test.ts',
+      'before a change is called off is not trusted',
+    ],
+  },
+  // A priest that had missed an edit of a law of bytes went on answering although its snapshots differed.
+  {
+    name: 'old-law-of-bytes',
+    fix: '54674de4',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/law/law-keeper.ts', 'this.verdict.mayRead && hasMissedChange', 'false'],
+    test: ['packages/priest/test/law/differing-snapshots.heavy.test.ts', 'stops answering once its snapshot differs'],
+  },
+  // A mirror kept a wrong value if it left its priest during a rebuild.
+  {
+    name: 'wrong-mirror',
+    fix: '7c81f7a0',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/store/watches.ts', 'wrong.length > 0 &&', 'false &&'],
+    test: ['packages/citizen/test/watches/wrong-events.heavy.test.ts', 'by the priest to which they move'],
+  },
+  // The reader of an HTTP stream kept a wrong value after a rebuild.
+  {
+    name: 'wrong-stream',
+    fix: '7c81f7a0',
+    harm: 'wrong answer',
+    edit: ['packages/http/src/watch-and-lock-streams.ts', 'stream.withdrawAfter(rightTo)', 'void stream'],
+    test: ['packages/http/test/wrong-events.heavy.test.ts', 'a cursor that gets the state elsewhere'],
+  },
+  // A president that was rebuilding its law renewed a lease in a prefix that the account had lost.
+  {
+    name: 'renewal-in-rebuild',
+    fix: 'ad5cfec4',
+    harm: 'wrong answer',
+    edit: [
+      'packages/priest/src/store/lease-keeper.ts',
+      'if (!keeper.verdict.mayRead) return false',
+      'if (!keeper.verdict.mayRead) return this.isNamed',
+    ],
+    test: ['packages/citizen/test/accounts/accounts.heavy.test.ts', 'by the state from which it rebuilds'],
+  },
+  // The account "null" saw the last key of a client with the main secret.
+  {
+    name: 'account-null',
+    fix: 'c71cd15a',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/requests/clients.ts', "entry ?? ''", 'entry'],
+    test: ['packages/priest/test/requests/clients.test.ts', 'is not mixed up with the main secret'],
+  },
+  // Made-up leases hid the holders of real ones.
+  {
+    name: 'made-up-leases',
+    fix: 'c71cd15a',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/requests/clients.ts', 'lease - store.applied <= LEASES_AHEAD_MAX', 'true'],
+    test: ['packages/priest/test/requests/clients.test.ts', 'do not hide the holder'],
+  },
 ]
