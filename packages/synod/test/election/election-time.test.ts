@@ -2,6 +2,7 @@ import { chanceOf } from '../../../../testing/chance.js'
 import { ElectionTime } from '../../src/election/election-backoff.js'
 import { type Message, TIMING } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
+import { beat, presided, presidentOf } from '../support/scenarios.js'
 
 const { electionMs } = TIMING
 
@@ -29,6 +30,26 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
     }
     const hasPresident = () => chamber.presidents().length > 0
     expect(chamber.live(4 * electionMs, chanceOf(1), hasPresident)).toBe(true)
+  })
+
+  test('a follower that has doubled it falls back once it has heard a president for long enough', () => {
+    const chamber = new Chamber({ silent: true })
+    const chance = chanceOf(1)
+    chamber.elect('alpha', ['beta'])
+    chamber.settle('alpha')
+    for (const other of ['beta', 'gamma']) chamber.deliver('alpha', other, 'NextBallot')
+    chamber.crash('alpha')
+    expect(chamber.live(4 * electionMs, chance, presided(chamber))).toBe(true)
+    const president = presidentOf(chamber)
+    const follower = president === 'beta' ? 'gamma' : 'beta'
+    const patience = () => {
+      beat(chamber, president, follower)
+      return Math.round((chamber.core(follower).dueAt - chamber.now) / electionMs)
+    }
+    chamber.live(electionMs, chance)
+    expect(patience()).toBe(2)
+    chamber.live(16 * electionMs, chance)
+    expect(patience()).toBe(1)
   })
 
   test('it stays as it is when a president’s process stood still, since no longer time would have helped', () => {

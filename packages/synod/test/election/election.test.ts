@@ -1,6 +1,6 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { TIMING } from '../../src/index.js'
+import { nameOf, noEffects, TIMING } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
 import { living, pass, presided, presidentOf, rounds } from '../support/scenarios.js'
 
@@ -418,4 +418,14 @@ describe('partial connectivity: a priest that reaches a majority presides', () =
       }
     },
   )
+})
+
+test('a request to hand over does nothing at a follower, and is not kept by a candidate', () => {
+  const chamber = new Chamber({ silent: true })
+  const request = { type: 'Preside', name: nameOf('beta') } as const
+  expect(chamber.core('gamma').step(request, chamber.now)).toEqual(noEffects())
+  chamber.elect('alpha', ['beta'])
+  chamber.step('alpha', request)
+  chamber.live(chamber.timing.electionMs, chanceOf(1))
+  expect(chamber.presidents()).toEqual(['alpha'])
 })

@@ -4,6 +4,7 @@ import { FeatureLevel } from '../../src/membership/feature-level.js'
 import { Rolls } from '../../src/membership/rolls-in-force.js'
 import type { ReplicaProgress } from '../../src/president/replica-progress.js'
 import { Chamber } from '../support/chamber.js'
+import { beat, laterRollOvertakes } from '../support/scenarios.js'
 
 const seat = (name: string, digit: string): Seat => ({
   name: nameOf(name),
@@ -70,4 +71,23 @@ test('a new president takes petitions only once its law has carried out a raise 
   chamber.vote('beta', 'gamma')
   expect(chamber.level('beta')).toBe(2)
   expect(chamber.core('beta').petitionRoom).toBeGreaterThan(0)
+})
+
+test('a president that learns of a raise only from a later roll takes no petition until it has carried it out', () => {
+  const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, latestLevel: 2, silent: true })
+  // alpha takes delta for an older program, so it does not raise the level by itself. The raise comes as decree 4.
+  const memory = { remembers: 0, remembersBefore: 0, remembersLater: false }
+  chamber.step('alpha', { type: 'PeerMet', peer: chamber.priestOf('delta'), ...memory, level: 1 })
+  laterRollOvertakes(chamber, 'raise 2')
+  chamber.drop(null, null)
+  beat(chamber, 'gamma', 'beta', 'delta')
+  chamber.settle('gamma')
+  chamber.deliver('gamma', 'delta', 'NextBallot')
+  chamber.settle('delta')
+  chamber.deliverAll('delta', 'gamma', 'LastVote')
+  expect(chamber.watcher.ballotsOf(4).at(-1)).toMatch(/^1:gamma raise 2 /)
+  expect([chamber.level('gamma'), chamber.core('gamma').petitionRoom]).toEqual([1, 0])
+  chamber.vote('gamma', 'beta', 'delta')
+  expect(chamber.level('gamma')).toBe(2)
+  expect(chamber.core('gamma').petitionRoom).toBeGreaterThan(0)
 })

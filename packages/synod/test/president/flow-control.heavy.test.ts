@@ -1,7 +1,8 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { BOUNDS, TIMING } from '../../src/index.js'
-import { CongestionWindow } from '../../src/president/flow-control.js'
+import { BOUNDS, nameOf, TIMING } from '../../src/index.js'
+import type { LegislatorContext } from '../../src/legislator-context.js'
+import { CatchUpThrottle, CongestionWindow } from '../../src/president/flow-control.js'
 import type { Chamber, ChamberOptions } from '../support/chamber.js'
 import { presidedOver } from '../support/scenarios.js'
 
@@ -50,6 +51,18 @@ describe('the limit of bytes under way', () => {
     for (; context.now < 1_000; context.now += 1) window.onPassed(KIB, context.now, KIB)
     expect(window.bytesMax).toBe(bytesMax)
   })
+})
+
+test('proposals count towards the buffer of a needed follower before it reports them', () => {
+  const bufferOfTen = { shareOfBuffer: (decrees: number) => decrees / 10 }
+  const throttle = new CatchUpThrottle(bufferOfTen as unknown as LegislatorContext)
+  throttle.setNeeded([{ name: nameOf('beta'), heldTo: 0, full: 0 }], 100)
+  const blocksAfterOneMore = () => {
+    throttle.onProposed([decreeOf('x')])
+    return throttle.isBlocking
+  }
+  // A follower that has only begun to catch up may fill a quarter of its buffer.
+  expect([blocksAfterOneMore(), blocksAfterOneMore(), blocksAfterOneMore()]).toEqual([false, false, true])
 })
 
 describe('a LastVote over a slow network', () => {

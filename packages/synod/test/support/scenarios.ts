@@ -97,9 +97,10 @@ export function late(chamber: Chamber, letters: readonly Letter[]): () => void {
  * - beta, which voted for 2, promises 1:gamma. gamma presides by the LastVotes of beta, gamma and the old epsilon, none
  * of which knows of anything above 2.
  *
+ * @param x the text of decree 4
  * @returns the tag of x
  */
-export function laterRollOvertakes(chamber: Chamber): number {
+export function laterRollOvertakes(chamber: Chamber, x = 'x'): number {
   chamber.preside('alpha', ['beta', 'delta'])
   chamber.vote('alpha', 'beta', 'delta')
   beat(chamber, 'alpha', 'beta', 'gamma', 'delta', 'epsilon')
@@ -130,7 +131,7 @@ export function laterRollOvertakes(chamber: Chamber): number {
   beat(chamber, 'alpha', 'epsilon')
   catchUp(chamber, 'epsilon', 'alpha')
   chamber.drop(null, null)
-  const tag = chamber.petition('alpha', 'x')
+  const tag = chamber.petition('alpha', x)
   chamber.vote('alpha', 'delta', 'epsilon')
   chamber.drop(null, null)
   asked()
