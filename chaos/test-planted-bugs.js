@@ -6,10 +6,14 @@ import { PLANTED_BUGS } from './planted-bugs.js'
  * Shows how fast the search finds bugs: ./scripts/test-system planted-bugs [--seed 1] [--minutes 5] [NAME…]
  *
  * In a copy of the checkout, each bug of planted-bugs.js is planted in turn. One worker of `npm run search` must then
- * fail within so many minutes of processor time.
+ * fail within so many minutes of processor time. The flag `--no-step-checks` is passed on to it.
  */
 const { values, positionals: names } = parseArgs({
-  options: { seed: { type: 'string', default: '1' }, minutes: { type: 'string', default: '5' } },
+  options: {
+    seed: { type: 'string', default: '1' },
+    minutes: { type: 'string', default: '5' },
+    'no-step-checks': { type: 'boolean' },
+  },
   allowPositionals: true,
 })
 const known = PLANTED_BUGS.map(({ name }) => name)
@@ -35,6 +39,7 @@ process.exitCode = missed.length > 0 ? 1 : 0
 
 function search() {
   const flags = ['--workers', '1', '--seed', values.seed, '--minutes', values.minutes]
+  if (values['no-step-checks']) flags.push('--no-step-checks')
   const { status, output } = copy.run('npm', 'run', '--silent', 'search', '--', ...flags)
   const [why, runs, seconds] = /^Seed \S+ failed after (\d+) runs and (\S+) s: .*/m.exec(output) ?? []
   if (why === undefined) return { result: status === 0 ? 'missed' : 'not run', why: output.trim() }

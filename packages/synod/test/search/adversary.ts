@@ -1,7 +1,8 @@
 import type { Chance } from './chance.js'
 import { Disturbances } from './disturbances.js'
-import type { Priest } from './priest.js'
+import type { Letter, Priest } from './priest.js'
 import type { Run } from './run.js'
+import type { LetterType } from './schedule.js'
 
 /**
  * Something that the adversary can hold up: one direction of a link, or a priest's disk, law or clock. No work waits in
@@ -12,10 +13,15 @@ interface Channel {
   readonly priest: Priest
   /** The sender, for a link. */
   readonly peer: Priest
-  /** How much work waits in it. */
-  readonly waiting: () => number
+  /** The messages on their way, for a link. */
+  readonly letters: readonly Letter[]
   isHeld: boolean
 }
+
+const TYPES: readonly LetterType[] = [
+  ...(['NextBallot', 'LastVote', 'BeginBallot', 'Voted', 'Success', 'Refused', 'Failed', 'Handover'] as const),
+  ...(['Beat', 'BeatAnswer', 'Ask', 'AskAnswer', 'PageWanted', 'Page', 'SeatWanted', 'Read', 'Snapshot'] as const),
+]
 
 /**
  * Chooses the acts of a run. It holds some channels, serves the others in random order, and adds disturbances. Now and
@@ -40,6 +46,10 @@ export class Adversary {
   private readonly heldShare: number
   /** The probability that a link has lost its messages when it is released, as after a broken connection. */
   private readonly lostShare: number
+  /** Messages of these types stay on their links, and others overtake them. */
+  private lateTypes: readonly LetterType[] = []
+  /** The priest whose ballot has changed last. */
+  private target: Priest | null = null
   private readonly changes: readonly { readonly weight: number; readonly make: (priest: Priest) => void }[]
 
   constructor(run: Run, chance: Chance) {
@@ -58,20 +68,17 @@ export class Adversary {
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, chance.happens(0.6) ? 1 : 0) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, 0.5) },
       { weight: chance.logBetween(0.1, 1), make: () => this.releaseAll() },
+      { weight: chance.happens(0.4) ? chance.logBetween(0.3, 3) : 0, make: () => this.holdTypes() },
     ]
   }
 
   private addChannelsOf(priest: Priest): void {
     const { world } = this.run
-    const add = (kind: Channel['kind'], peer: Priest, waiting: () => number) =>
-      this.channels.push({ kind, priest, peer, waiting, isHeld: false })
-    for (const peer of world.priests) {
-      const { letters } = world.link(peer, priest)
-      add(peer === priest ? 'hear itself' : 'deliver', peer, () => letters.length)
-    }
-    add('sync', priest, () => priest.syncing?.records ?? 0)
-    add('apply', priest, () => priest.unapplied.length)
-    add('tick', priest, () => 0)
+    const add = (kind: Channel['kind'], peer = priest, letters: readonly Letter[] = []) =>
+      this.channels.push({ kind, priest, peer, letters, isHeld: false })
+    for (const peer of world.priests)
+      add(peer === priest ? 'hear itself' : 'deliver', peer, world.link(peer, priest).letters)
+    for (const kind of ['sync', 'apply', 'tick'] as const) add(kind)
   }
 
   play(steps: number): void {
@@ -80,23 +87,42 @@ export class Adversary {
     if (run.acts.length > 0) this.takeOver()
     let last: Channel | null = null
     for (let step = 0; step < steps; step++) {
-      if (world.stirred !== null && chance.happens(this.strikeShare)) this.change(world.stirred)
-      world.stirred = null
+      if (world.stirred !== null) this.strike(world.stirred)
       if (chance.happens(this.changeShare)) this.change(chance.pick(world.priests))
       const channel: Channel | null =
-        last !== null && isReady(last) && chance.happens(this.burstShare) ? last : this.next()
-      if (channel === null) this.disturbances.disturb(this.hasStoppedClock)
-      else
-        run.act(channel.kind, channel.priest.index, channel.peer.index, channel.kind === 'apply' ? chance.below(2) : 0)
+        last !== null && this.isReady(last) && chance.happens(this.burstShare) ? last : this.next()
+      if (channel === null) this.disturbances.disturb(this.target, this.hasStoppedClock)
+      else this.serve(channel)
       last = channel ?? last
     }
+  }
+
+  private strike(priest: Priest): void {
+    this.run.world.stirred = null
+    this.target = priest
+    if (this.chance.happens(this.strikeShare)) this.change(priest)
   }
 
   /** The channel to serve, or null for a disturbance. */
   private next(): Channel | null {
     if (this.chance.happens(this.hurryShare)) return null
-    const ready = this.channels.filter(isReady)
+    const ready = this.channels.filter(this.isReady)
     return ready.length === 0 ? null : this.chance.pick(ready)
+  }
+
+  private readonly isReady = ({ kind, priest, letters, isHeld }: Channel): boolean => {
+    if (isHeld || !priest.isRunning) return false
+    if (kind === 'sync') return priest.syncing !== null
+    if (kind === 'apply') return priest.unapplied.length > 0
+    return letters.length > 0 && (kind === 'hear itself' || letters.some(this.isOnTime))
+  }
+
+  private readonly isOnTime = ({ message }: Letter): boolean => !this.lateTypes.includes(message.type)
+
+  private serve({ kind, priest, peer, letters }: Channel): void {
+    const how = kind === 'apply' ? this.chance.below(2) : 0
+    const type = kind === 'deliver' ? letters.find(this.isOnTime)?.message.type : undefined
+    this.run.act(kind, priest.index, peer.index, how, type)
   }
 
   private readonly hasStoppedClock = (priest: Priest): boolean =>
@@ -106,7 +132,7 @@ export class Adversary {
   private takeOver(): void {
     const { chance } = this
     for (const channel of this.channels) {
-      channel.isHeld = channel.kind === 'deliver' && channel.waiting() > 2
+      channel.isHeld = channel.kind === 'deliver' && channel.letters.length > 2
       if (chance.happens(0.5)) this.hold(channel, false)
     }
     for (let left = chance.below(3); left > 0; left--) this.change(chance.pick(this.run.world.priests))
@@ -126,16 +152,19 @@ export class Adversary {
     }
   }
 
+  private holdTypes(): void {
+    this.lateTypes = TYPES.filter(() => this.chance.happens(0.15))
+  }
+
   private releaseAll(): void {
+    this.lateTypes = []
     for (const channel of this.channels) this.hold(channel, false)
   }
 
   private hold(channel: Channel, isHeld: boolean): void {
     const isReleasedLink = channel.kind === 'deliver' && channel.isHeld && !isHeld
-    if (isReleasedLink && channel.waiting() > 0 && this.chance.happens(this.lostShare))
+    if (isReleasedLink && channel.letters.length > 0 && this.chance.happens(this.lostShare))
       this.run.act('lose', channel.priest.index, channel.peer.index)
     channel.isHeld = isHeld
   }
 }
-
-const isReady = ({ isHeld, priest, waiting }: Channel): boolean => !isHeld && priest.isRunning && waiting() > 0

@@ -14,6 +14,8 @@ export class Disturbances {
   /** The shares of ticks that are long enough for a timeout, and of those that all clocks make together. */
   private readonly longShare: number
   private readonly togetherShare: number
+  /** The share of disturbances that hit the priest whose ballot has changed last. */
+  private readonly aimedShare: number
   /** The share of writes that all have the same bytes. */
   private readonly anonymousShare: number
 
@@ -38,7 +40,7 @@ export class Disturbances {
       want: spares > 0 ? always(0.3, 3) : 0,
       leave: maybe(0.02, 0.3),
       lose: maybe(0.2, 3),
-      overtake: maybe(0.2, 3),
+      deliver: maybe(0.2, 3),
       repeat: maybe(0.2, 6),
       reconnect: maybe(0.1, 2),
       crash: maybe(0.1, 1.5),
@@ -46,21 +48,26 @@ export class Disturbances {
       ail: maybe(0.1, 1, 0.2),
       wipe: ofLedger(0.05, 0.5),
       damage: ofLedger(0.05, 0.5),
+      decay: ofLedger(0.05, 0.5, 0.25),
       'put back': ofLedger(0.05, 0.5, 0.25),
       cut: ofLedger(0.2, 2),
     }
     this.kinds = Object.entries(weights).map(([kind, weight]) => ({ kind: kind as ActKind, weight }))
     this.longShare = always(0.05, 0.6)
     this.togetherShare = chance.next()
+    this.aimedShare = maybe(0.3, 0.9)
     this.anonymousShare = maybe(0.3, 1, 0.15)
   }
 
-  /** @param hasStoppedClock whether time stands still for a priest */
-  disturb(hasStoppedClock: (priest: Priest) => boolean): void {
+  /**
+   * @param target the priest whose ballot has changed last
+   * @param hasStoppedClock whether time stands still for a priest
+   */
+  disturb(target: Priest | null, hasStoppedClock: (priest: Priest) => boolean): void {
     const { run, chance } = this
     const { priests } = run.world
     const { kind } = chance.weighted(this.kinds)
-    const anyone = chance.pick(priests)
+    const anyone = target !== null && chance.happens(this.aimedShare) ? target : chance.pick(priests)
     const peer = (anyone.index + 1 + chance.below(priests.length - 1)) % priests.length
     switch (kind) {
       case 'tick':
@@ -86,9 +93,9 @@ export class Disturbances {
       case 'put back':
         run.act(kind, anyone.index, anyone.index, chance.below(3))
         return chance.happens(0.5) ? this.start(anyone) : undefined
-      case 'overtake':
+      case 'deliver':
       case 'repeat':
-        return run.act(kind, anyone.index, peer, chance.below(chance.pick([2, 16, 64])))
+        return this.deliverOutOfTurn(kind, run.world.priest(peer), anyone)
       default:
         return run.act(kind, anyone.index, peer, chance.below(3))
     }
@@ -101,6 +108,16 @@ export class Disturbances {
     const able = priests.filter(({ role }) => role === 'president' || (role === 'candidate' && kind === 'inquire'))
     if (chance.happens(0.05)) run.act(kind, chance.pick(priests).index, peer, how)
     else if (able.length > 0) run.act(kind, chance.pick(able).index, peer, how)
+  }
+
+  /** Delivers a message that is not the next one, or an old one. Rare types of message are chosen as often as others. */
+  private deliverOutOfTurn(kind: 'deliver' | 'repeat', from: Priest, to: Priest): void {
+    const { run, chance } = this
+    const { letters, past } = run.world.link(from, to)
+    const types = (kind === 'deliver' ? letters : past).map(({ message }) => message.type)
+    if (types.length === 0) return
+    const type = chance.pick([...new Set(types)])
+    run.act(kind, to.index, from.index, chance.below(types.filter((other) => other === type).length), type)
   }
 
   private start({ isRunning, index }: Priest): void {

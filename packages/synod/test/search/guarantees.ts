@@ -16,6 +16,8 @@ import type { Watcher } from '../support/watcher.js'
 export interface Moment {
   /** The highest decree that any priest had known as passed. */
   readonly passedTo: number
+  /** How many messages had been sent. */
+  readonly letters: number
   /** The durable promise of each ledger. */
   readonly promises: ReadonlyMap<Birth, Ballot | null>
 }
@@ -49,6 +51,8 @@ export class Guarantees {
   private readonly inquiries = new Map<Tag, OpenInquiry>()
   /** The decrees of all petitions: the number as which each has passed, `refused`, or null while that is open. */
   private readonly fates = new Map<Decree, number | 'refused' | null>()
+  /** For each core: the serial number of the newest message that it has received from each ledger. */
+  private readonly newest = new Map<LegislatorCore, Map<Birth, number>>()
   private passedTo = 0
   lastTag = 0
   /** The number as which each answered petition has passed, and the number as of which each inquiry is answered. */
@@ -74,8 +78,9 @@ export class Guarantees {
     return this.lastTag
   }
 
-  momentOf(cores: readonly LegislatorCore[]): Moment {
-    return { passedTo: this.passedTo, promises: new Map(cores.map((core) => [core.me.birth, core.syncedNextBal])) }
+  momentOf(cores: readonly LegislatorCore[], letters: number): Moment {
+    const promises = new Map(cores.map((core) => [core.me.birth, core.syncedNextBal]))
+    return { passedTo: this.passedTo, letters, promises }
   }
 
   /** The tags of the requests that have been neither answered nor failed. */
@@ -97,6 +102,11 @@ export class Guarantees {
   stopped(core: LegislatorCore): void {
     for (const requests of [this.petitions, this.inquiries])
       for (const [tag, request] of requests) if (request.core === core) requests.delete(tag)
+  }
+
+  received(core: LegislatorCore, from: Birth, serial: number): void {
+    const newest = this.newest.get(core) ?? new Map<Birth, number>()
+    this.newest.set(core, newest.set(from, Math.max(serial, newest.get(from) ?? 0)))
   }
 
   // Outcomes.
@@ -127,21 +137,24 @@ export class Guarantees {
   }
 
   /**
-   * A read is current. It must also not be so by luck: if a majority had already promised a higher ballot, another
-   * president could have passed a decree.
+   * A read is current, and not just by luck. So its priest must have heard from a majority since the read came, and
+   * that majority must not have promised a higher ballot before. Otherwise another president could have passed a decree.
    */
-  private confirmed({ me, lastTried }: LegislatorCore, tag: Tag, atLeast: number): void {
+  private confirmed(core: LegislatorCore, tag: Tag, atLeast: number): void {
+    const { me, lastTried } = core
     const { asked } = this.inquiries.get(tag) ?? fail(`ENDED TWICE: request ${tag} is confirmed after its end`)
     this.inquiries.delete(tag)
     this.answered.set(tag, atLeast)
     const confirms = `STALE READ: ${me.name} confirms read ${tag}`
     if (atLeast < asked.passedTo) fail(`${confirms} as of ${atLeast}, but ${asked.passedTo} had passed before it came`)
     const roll = this.watcher.rollOf(atLeast + 1)
-    const loyal = roll.filter(({ birth }) => compareBallots(asked.promises.get(birth) ?? null, lastTried) <= 0)
-    if (2 * loyal.length <= roll.length)
-      fail(
-        `${confirms} in ${ballotText(lastTried)}, which had lost its majority to higher ballots before the read came`,
-      )
+    const witnesses = roll.filter(
+      ({ birth }) =>
+        (birth === me.birth || (this.newest.get(core)?.get(birth) ?? 0) > asked.letters) &&
+        compareBallots(asked.promises.get(birth) ?? null, lastTried) <= 0,
+    )
+    if (2 * witnesses.length <= roll.length)
+      fail(`${confirms}, although no majority has stood by ${ballotText(lastTried)} since the read came`)
   }
 
   /**

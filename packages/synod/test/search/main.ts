@@ -8,12 +8,14 @@ import { Search } from './search.js'
 import { shrink } from './shrink.js'
 import { reportOf, storyOf } from './story.js'
 
-const USAGE = `Usage: npm run search -- [--minutes N] [--workers N] [--seed N]
+const USAGE = `Usage: npm run search -- [--minutes N] [--workers N] [--seed N] [--no-step-checks]
        npm run search -- --replay=SCHEDULE
 
   --minutes  the processor time of each worker; default 1
   --workers  how many processes search; default one for each core
   --seed     the first seed; default a fresh one
+  --no-step-checks
+             turns off the core's checks of its own state, to see whether a bug also harms a client
   --replay   tells what happens in a schedule that a search has printed
 
 It exits with 1 if a guarantee is broken.`
@@ -28,6 +30,15 @@ interface Order {
   readonly seed: number
   readonly stride: number
   readonly seconds: number
+  readonly hasStepChecks: boolean
+}
+
+interface Options {
+  readonly seed: number
+  readonly workers: number
+  readonly minutes: number
+  readonly hasStepChecks: boolean
+  readonly replay: Schedule | null
 }
 
 interface Result {
@@ -52,7 +63,7 @@ async function main(): Promise<number> {
   }
   const { seed, workers, minutes } = options
   console.log(`Searching with --seed ${seed} --workers ${workers} --minutes ${minutes}`)
-  const results = await searchInWorkers(seed, workers, 60 * minutes)
+  const results = await searchInWorkers(options)
   const sum = (of: 'runs' | 'seconds') => results.reduce((all, result) => all + result[of], 0)
   const failed = results.find(({ failure }) => failure !== null)
   if (failed?.failure == null) {
@@ -66,17 +77,21 @@ async function main(): Promise<number> {
 }
 
 /** Returns null, and says why, if the arguments are wrong. */
-function optionsOf(args: string[]): { seed: number; workers: number; minutes: number; replay: Schedule | null } | null {
+function optionsOf(args: string[]): Options | null {
   try {
     const text = { type: 'string' } as const
-    const { values } = parseArgs({ args, options: { minutes: text, workers: text, seed: text, replay: text } })
+    const { values } = parseArgs({
+      args,
+      options: { minutes: text, workers: text, seed: text, replay: text, 'no-step-checks': { type: 'boolean' } },
+    })
     const seed = Number(values.seed ?? randomInt(1e9))
     const workers = Number(values.workers ?? availableParallelism())
     const minutes = Number(values.minutes ?? 1)
     if (!Number.isInteger(seed)) throw new Error('--seed must be a whole number')
     if (!Number.isInteger(workers) || workers < 1) throw new Error('--workers must be a whole number above 0')
     if (!(minutes > 0)) throw new Error('--minutes must be a number above 0')
-    return { seed, workers, minutes, replay: values.replay === undefined ? null : unpacked(values.replay) }
+    const replay = values.replay === undefined ? null : unpacked(values.replay)
+    return { seed, workers, minutes, hasStepChecks: values['no-step-checks'] !== true, replay }
   } catch (error) {
     console.error(`The arguments cannot be read: ${(error as Error).message}\n\n${USAGE}`)
     return null
@@ -84,7 +99,7 @@ function optionsOf(args: string[]): { seed: number; workers: number; minutes: nu
 }
 
 /** Returns the results of all workers, or those so far once one has found a failure. */
-function searchInWorkers(seed: number, count: number, seconds: number): Promise<Result[]> {
+function searchInWorkers({ seed, workers: count, minutes, hasStepChecks }: Options): Promise<Result[]> {
   const workers = Array.from({ length: count }, () => fork(process.argv[1] ?? '', ['worker']))
   const results: Result[] = []
   return new Promise<Result[]>((resolve, reject) => {
@@ -96,23 +111,23 @@ function searchInWorkers(seed: number, count: number, seconds: number): Promise<
       worker.on('exit', (code, signal) =>
         reject(new Error(`The worker of seed ${seed + i} ended with ${signal ?? code}`)),
       )
-      worker.send({ seed: seed + i, stride: count, seconds } satisfies Order)
+      worker.send({ seed: seed + i, stride: count, seconds: 60 * minutes, hasStepChecks } satisfies Order)
     }
   }).finally(() => {
     for (const worker of workers) worker.kill()
   })
 }
 
-async function work({ seed: first, stride, seconds }: Order): Promise<void> {
+async function work({ seed: first, stride, seconds, hasStepChecks }: Order): Promise<void> {
   // This listener keeps the worker alive after its result, and ends it if the main process is gone.
   process.on('disconnect', () => process.exit())
-  let [seed, search, earlierRuns] = [first, new Search(first), 0]
+  let [seed, search, earlierRuns] = [first, new Search(first, { hasStepChecks }), 0]
   let failure: Failure | null = null
   while (failure === null && processorSeconds() < seconds) {
     if (search.runs >= RUNS_PER_SEED) {
       earlierRuns += search.runs
       seed += stride
-      search = new Search(seed)
+      search = new Search(seed, { hasStepChecks })
     }
     failure = search.run(BATCH_RUNS)
     await new Promise(setImmediate)

@@ -12,7 +12,7 @@ export const KINDS: readonly (Kind & { readonly weight: number })[] = [
 ]
 
 /** Draws the settings of a parliament. */
-export function drawSetup({ founders, spares, hasLedgerFaults }: Kind, chance: Chance): Setup {
+export function drawSetup({ founders, spares, hasLedgerFaults }: Kind, chance: Chance, hasStepChecks: boolean): Setup {
   // From levels 6 and 7 on, the core sends more in its answers to heartbeats.
   const firstLevel = chance.pick([1, 6, 7])
   return {
@@ -29,6 +29,7 @@ export function drawSetup({ founders, spares, hasLedgerFaults }: Kind, chance: C
     lastResorts: chance.happens(0.1) ? 1 : 0,
     hasSlowLaws: chance.happens(0.25),
     hasLongTurns: chance.happens(0.25),
+    hasStepChecks,
   }
 }
 

@@ -67,6 +67,8 @@ export class Priest {
   syncing: { readonly records: number; readonly since: number } | null = null
   /** What to do once the ledger is durable up to each position. */
   private afterSync: { readonly position: number; readonly act: () => void }[] = []
+  /** A decree that a peer has asked for and the ledger has lost. The core hears of it after the current step. */
+  private unreadable: number | null = null
   private readonly world: Surroundings
 
   constructor(world: Surroundings, index: number, name: Name, birth: Birth) {
@@ -156,8 +158,9 @@ export class Priest {
     this.step({ type: 'Inquiry', tags: [tag], canWait })
   }
 
-  receive({ from, message }: Letter): void {
+  receive({ from, serial, message }: Letter): void {
     const { guarantees, watcher, tell } = this.world
+    guarantees.received(this.core, from.birth, serial)
     if (message.type === 'Snapshot') return this.skipAhead(from, message.decrees)
     if (message.type === 'Read') {
       const tag = guarantees.inquiry(this.core, message.asked)
@@ -166,7 +169,9 @@ export class Priest {
     }
     tell?.(`${this.name} receives from ${from.name === this.name ? 'itself' : from.name}: ${messageText(message)}`)
     watcher.heard(this.core.me, from, message)
+    const { passedTo, lastTried, me } = this.core
     this.step({ type: 'Received', from, message })
+    if (message.type === 'Voted' && this.core.passedTo > passedTo) watcher.succeeded(me, passedTo + 1, lastTried)
   }
 
   /** The core never skips decrees. A priest stops it, stores the snapshot, and is started again from there. */
@@ -235,6 +240,9 @@ export class Priest {
       else if (event === 'left') this.stop(ledger.unsynced.length)
     }
     if (!world.setup.hasSlowLaws) this.apply()
+    const number = this.unreadable
+    this.unreadable = null
+    if (number !== null) this.step({ type: 'Unreadable', number })
   }
 
   private sendMessages({ now, afterSync, pages }: Effects): void {
@@ -251,8 +259,9 @@ export class Priest {
     const decrees = ledger.page(after, world.setup.pageDecrees)
     world.send(this, to, { type: 'Page', from: after + 1, decrees, passedTo: this.core.passedTo })
     if (decrees.length > 0 || to === this.name) return
-    const { snapshot } = ledger
+    const { snapshot, state } = ledger
     if (snapshot.length > after) world.send(this, to, { type: 'Snapshot', decrees: snapshot })
+    else if (after < state.writtenTo) this.unreadable = after + 1
   }
 }
 

@@ -1,5 +1,5 @@
 import { checkProgress } from './progress.js'
-import type { Act, ActKind, Schedule, Setup } from './schedule.js'
+import type { Act, ActKind, LetterType, Schedule, Setup } from './schedule.js'
 import { World } from './world.js'
 
 /** A schedule that makes a check fail in its last act. */
@@ -18,8 +18,8 @@ export class Run implements Schedule {
     this.world = new World(setup, tell)
   }
 
-  act(kind: ActKind, priest: number, peer = priest, how = 0): void {
-    this.play({ kind, priest, peer, how })
+  act(kind: ActKind, priest: number, peer = priest, how = 0, type?: LetterType): void {
+    this.play({ kind, priest, peer, how, type })
   }
 
   play(act: Act): void {

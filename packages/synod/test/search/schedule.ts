@@ -1,5 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
-import type { Bounds } from '../../src/index.js'
+import type { Bounds, Message } from '../../src/index.js'
 
 /** Everything that determines a run. Playing a schedule needs no random numbers. */
 export interface Schedule {
@@ -28,6 +28,8 @@ export interface Setup {
   readonly hasSlowLaws: boolean
   /** Whether a priest handles messages that have already arrived before those to itself, as in one turn of its loop. */
   readonly hasLongTurns: boolean
+  /** Whether the core checks its own invariants after each step. */
+  readonly hasStepChecks: boolean
 }
 
 /**
@@ -41,11 +43,18 @@ export interface Act {
   readonly peer: number
   /** A number whose meaning depends on the kind. */
   readonly how: number
+  /**
+   * For `deliver` and `repeat`: only messages of this type count. If shrinking leaves out one delivery, the later ones
+   * thus still find their messages.
+   */
+  readonly type?: LetterType | undefined
 }
+
+export type LetterType = Message['type'] | 'Read' | 'Snapshot'
 
 export type ActKind =
   // Work that is waiting.
-  /** The oldest message from `peer` arrives. */
+  /** A message from `peer` arrives: the oldest, or one that overtakes `how` others. */
   | 'deliver'
   /** The priest's messages to itself arrive. */
   | 'hear itself'
@@ -77,8 +86,6 @@ export type ActKind =
   // Faults of the link from `peer`.
   /** The oldest `how` messages are lost, or all for 0. */
   | 'lose'
-  /** The message at place `how` arrives before the older ones. */
-  | 'overtake'
   /** A message that has arrived or was lost arrives now. `how` counts back from the latest such message. */
   | 'repeat'
   /** The connection breaks, and is made again if `peer` runs. */
@@ -92,8 +99,10 @@ export type ActKind =
   | 'ail'
   // Faults of its ledger.
   | 'wipe'
-  /** The ledger loses a passed decree, `how` before its last one. */
+  /** The priest stops, and its ledger loses a passed decree, `how` before its last one. */
   | 'damage'
+  /** The same while the priest runs. It notices nothing until a peer asks for that decree. */
+  | 'decay'
   /** The ledger is replaced by a copy that lacks the last `how` + 1 batches. */
   | 'put back'
   /** The priest saves a snapshot and drops the decrees before it. Priests that ask for them must skip ahead. */
@@ -104,12 +113,12 @@ export type ActKind =
 
 /** Packs a schedule into one word for a command line. */
 export function packed({ setup, acts }: Schedule): string {
-  const rows = acts.map(({ kind, priest, peer, how }) => [kind, priest, peer, how])
+  const rows = acts.map(({ kind, priest, peer, how, type }) => [kind, priest, peer, how, ...(type ? [type] : [])])
   return deflateRawSync(JSON.stringify([setup, rows])).toString('base64url')
 }
 
 export function unpacked(word: string): Schedule {
   const json = inflateRawSync(Buffer.from(word, 'base64url')).toString()
-  const [setup, rows]: [Setup, [ActKind, number, number, number][]] = JSON.parse(json)
-  return { setup, acts: rows.map(([kind, priest, peer, how]) => ({ kind, priest, peer, how })) }
+  const [setup, rows]: [Setup, [ActKind, number, number, number, LetterType?][]] = JSON.parse(json)
+  return { setup, acts: rows.map(([kind, priest, peer, how, type]) => ({ kind, priest, peer, how, type })) }
 }

@@ -25,8 +25,10 @@ export class Search {
   private readonly chance: Chance
   /** Each kind of parliament has its own situations, or the many of the large ones would crowd out the others. */
   private readonly kinds
+  private readonly hasStepChecks: boolean
 
-  constructor(seed: number) {
+  constructor(seed: number, { hasStepChecks = true } = {}) {
+    this.hasStepChecks = hasStepChecks
     this.chance = new Chance(seed)
     this.kinds = KINDS.map((kind) => ({ ...kind, rare: new RareSituations(this.chance) }))
   }
@@ -50,7 +52,7 @@ export class Search {
     this.runs += 1
     const kind = chance.weighted(this.kinds)
     const start = kind.rare.count > 0 && chance.happens(GUIDED_SHARE) ? kind.rare.pick() : null
-    const run = new Run(start?.setup ?? drawSetup(kind, chance))
+    const run = new Run(start?.setup ?? drawSetup(kind, chance, this.hasStepChecks))
     return run.failureOf(() => {
       for (const act of start?.acts ?? []) run.play(act)
       const schedule = { setup: run.setup, acts: run.acts }

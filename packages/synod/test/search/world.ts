@@ -1,9 +1,18 @@
 import { want } from '../../../../testing/synod/roll-law.js'
-import { type Ballot, birthOf, type Effects, type Event, ISLAND_NAMES, type Name, type Seat } from '../../src/index.js'
+import {
+  type Ballot,
+  birthOf,
+  type Effects,
+  type Event,
+  ISLAND_NAMES,
+  type Name,
+  type Seat,
+  stepChecks,
+} from '../../src/index.js'
 import { Watcher } from '../support/watcher.js'
 import { Guarantees, type Moment } from './guarantees.js'
 import { type Letter, Priest, type Surroundings } from './priest.js'
-import type { Act, Setup } from './schedule.js'
+import type { Act, LetterType, Setup } from './schedule.js'
 
 /** The messages from one priest to another, or to itself. */
 export interface Link {
@@ -31,6 +40,7 @@ export class World implements Surroundings {
   constructor(setup: Setup, tell: Surroundings['tell'] = null) {
     this.setup = setup
     this.tell = tell
+    stepChecks.areOn = setup.hasStepChecks
     const seats = SEATS.slice(0, setup.founders + setup.spares)
     this.founding = seats.slice(0, setup.founders)
     this.watcher = new Watcher(this.founding, setup.alpha)
@@ -53,7 +63,10 @@ export class World implements Surroundings {
   }
 
   get moment(): Moment {
-    return this.guarantees.momentOf(this.priests.map(({ core }) => core))
+    return this.guarantees.momentOf(
+      this.priests.map(({ core }) => core),
+      this.letters,
+    )
   }
 
   // For the priests.
@@ -80,24 +93,22 @@ export class World implements Surroundings {
     if (kind === 'lose') this.lose(peer, priest, how)
     else if (kind === 'start') this.start(priest, how === 1 ? this.setup.firstLevel : this.setup.latestLevel)
     else if (kind === 'wipe') this.wipe(priest)
-    else if (kind === 'damage') this.damage(priest, how)
+    else if (kind === 'damage' || kind === 'decay') this.damage(priest, how, kind === 'damage')
     else if (kind === 'put back') this.putBack(priest, how)
     else {
-      if (kind !== 'deliver' || !this.isInSameTurn(peer, priest)) this.hearItself(priest)
+      if (kind !== 'deliver' || !this.isInSameTurn(peer, priest, act.type)) this.hearItself(priest)
       if (priest.isRunning) this.actWhileRunning(act, priest, peer)
     }
     if (!this.setup.hasLongTurns) this.hearItself(priest)
   }
 
-  private actWhileRunning({ kind, how }: Act, priest: Priest, peer: Priest): void {
+  private actWhileRunning({ kind, how, type }: Act, priest: Priest, peer: Priest): void {
     const { tell } = this
     switch (kind) {
       case 'deliver':
-        return this.deliver(peer, priest, 0)
-      case 'overtake':
-        return this.deliver(peer, priest, how % Math.max(1, this.link(peer, priest).letters.length))
+        return this.deliver(peer, priest, type, how)
       case 'repeat':
-        return this.repeat(peer, priest, how)
+        return this.repeat(peer, priest, type, how)
       case 'reconnect':
         return this.reconnect(priest, peer)
       case 'sync':
@@ -144,23 +155,28 @@ export class World implements Surroundings {
     }
   }
 
-  private deliver(from: Priest, to: Priest, place: number): void {
+  private deliver(from: Priest, to: Priest, type: LetterType | undefined, overtaken: number): void {
     const { letters, past } = this.link(from, to)
-    const [letter] = letters.splice(place, 1)
+    let left = overtaken
+    const letter = letters.find((one) => isOfType(one, type) && left-- === 0)
     if (letter === undefined) return
+    letters.splice(letters.indexOf(letter), 1)
     past.push(letter)
+    this.arrive(letter, to)
+  }
+
+  private repeat(from: Priest, to: Priest, type: LetterType | undefined, back: number): void {
+    let left = back
+    const letter = this.link(from, to).past.findLast((one) => isOfType(one, type) && left-- === 0)
+    if (letter === undefined || from === to) return
+    this.tell?.('an old message turns up:')
+    this.arrive(letter, to)
+  }
+
+  private arrive(letter: Letter, to: Priest): void {
     to.receive(letter)
     // A priest stops when it receives a snapshot, and then starts again at once.
     if (letter.message.type === 'Snapshot') this.start(to, to.latestLevel)
-  }
-
-  private repeat(from: Priest, to: Priest, back: number): void {
-    const { letters, past } = this.link(from, to)
-    const letter = past.at(-1 - (back % Math.max(1, past.length)))
-    if (letter === undefined || from === to) return
-    this.tell?.('an old message turns up:')
-    letters.unshift(letter)
-    this.deliver(from, to, 0)
   }
 
   private lose(from: Priest, to: Priest, count: number): void {
@@ -172,13 +188,15 @@ export class World implements Surroundings {
   }
 
   /** Whether the next message from `peer` was sent before the priest's oldest message to itself. */
-  private isInSameTurn(peer: Priest, priest: Priest): boolean {
-    return (this.link(peer, priest).letters[0]?.serial ?? 0) < (this.link(priest, priest).letters[0]?.serial ?? 0)
+  private isInSameTurn(peer: Priest, priest: Priest, type: LetterType | undefined): boolean {
+    const [own] = this.link(priest, priest).letters
+    const { letters } = this.link(peer, priest)
+    return own !== undefined && letters.some((letter) => isOfType(letter, type) && letter.serial < own.serial)
   }
 
   private hearItself(priest: Priest): void {
     const { letters } = this.link(priest, priest)
-    while (priest.isRunning && letters.length > 0) this.deliver(priest, priest, 0)
+    while (priest.isRunning && letters.length > 0) this.deliver(priest, priest, undefined, 0)
   }
 
   private forward(priest: Priest): void {
@@ -238,11 +256,11 @@ export class World implements Surroundings {
     priest.ledger.wipe()
   }
 
-  private damage(priest: Priest, back: number): void {
+  private damage(priest: Priest, back: number, stops: boolean): void {
     const { state, snapshot } = priest.ledger
     const number = state.writtenTo - back
     if (number <= snapshot.length || state.holes.length > 0) return
-    priest.stop()
+    if (stops) priest.stop()
     this.tell?.(`the ledger of ${priest.name} loses decree ${number}`)
     priest.ledger.lose({ from: number, to: number })
   }
@@ -256,6 +274,8 @@ export class World implements Surroundings {
     priest.ledger.putBack(batch)
   }
 }
+
+const isOfType = ({ message }: Letter, type: LetterType | undefined) => type === undefined || message.type === type
 
 const SAME_BYTES = new TextEncoder().encode('anonymous')
 

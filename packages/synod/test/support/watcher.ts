@@ -107,6 +107,13 @@ export class Watcher {
     }
   }
 
+  /** Step 5: a priest has counted votes, and concludes that its ballot has passed this number. */
+  succeeded(by: Identity, number: number, ballot: Ballot | null): void {
+    const voters = ballot === null ? undefined : this.begunAs(number, ballot)?.voters
+    if (voters === undefined || !this.isMajority(number, voters))
+      fail(`COUNT: ${by.name} passes ${number} in ${ballotText(ballot)}, in which no majority has voted for it`)
+  }
+
   /** A priest takes the decree as passed, and its law carries it out. */
   tookAsPassed(by: Identity, number: number, decree: Decree): void {
     const before = this.passed.get(number)
