@@ -25,8 +25,9 @@ const TYPES: readonly LetterType[] = [
 
 /**
  * Chooses the acts of a run. It holds some channels, serves the others in random order, and adds disturbances. Now and
- * then it chooses anew what to hold, above all around a priest whose ballot has just begun, won, ended or been refused.
- * So work piles up, and arrives in a burst when it is out of date.
+ * then it chooses anew what to hold, above all around a priest that has just reached a turning point, such as a new
+ * ballot. So work piles up, and arrives in a burst when it is out of date. In between it allows lulls, without which
+ * no long procedure, such as a change of the roll, would get far enough to be disturbed.
  *
  * It knows nothing of any particular bug. Each run draws its own probabilities.
  */
@@ -35,7 +36,7 @@ export class Adversary {
   private readonly chance: Chance
   private readonly disturbances: Disturbances
   private readonly channels: Channel[] = []
-  /** The probabilities of changing what is held: in any step, and when a ballot has changed. */
+  /** The probabilities of changing what is held: in any step, and at a turning point. */
   private readonly changeShare: number
   private readonly strikeShare: number
   /** The probability of a disturbance although work is waiting. */
@@ -48,7 +49,9 @@ export class Adversary {
   private readonly lostShare: number
   /** Messages of these types stay on their links, and others overtake them. */
   private lateTypes: readonly LetterType[] = []
-  /** The priest whose ballot has changed last. */
+  /** How many more steps the lull lasts, unless a strike ends it. */
+  private lullSteps = 0
+  /** The priest that has last reached a turning point. */
   private target: Priest | null = null
   private readonly changes: readonly { readonly weight: number; readonly make: (priest: Priest) => void }[]
 
@@ -63,12 +66,17 @@ export class Adversary {
     this.burstShare = chance.pick([0, 0.7, 0.95])
     this.heldShare = chance.logBetween(0.1, 0.5)
     this.lostShare = chance.pick([0, 0.3, 0.7])
+    const mayChangeRoll = run.setup.spares > 0 || run.setup.hasLedgerFaults
     this.changes = [
       { weight: 1, make: () => this.hold(chance.pick(this.channels), chance.happens(this.heldShare)) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, chance.happens(0.6) ? 1 : 0) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, 0.5) },
       { weight: chance.logBetween(0.1, 1), make: () => this.releaseAll() },
       { weight: chance.happens(0.4) ? chance.logBetween(0.3, 3) : 0, make: () => this.holdTypes() },
+      {
+        weight: chance.happens(mayChangeRoll ? 0.7 : 0.2) ? chance.logBetween(0.3, 3) : 0,
+        make: () => this.beginLull(),
+      },
     ]
   }
 
@@ -88,11 +96,13 @@ export class Adversary {
     let last: Channel | null = null
     for (let step = 0; step < steps; step++) {
       if (world.stirred !== null) this.strike(world.stirred)
-      if (chance.happens(this.changeShare)) this.change(chance.pick(world.priests))
+      if (this.lullSteps > 0) this.lullSteps -= 1
+      else if (chance.happens(this.changeShare)) this.change(chance.pick(world.priests))
       const channel: Channel | null =
         last !== null && this.isReady(last) && chance.happens(this.burstShare) ? last : this.next()
-      if (channel === null) this.disturbances.disturb(this.target, this.hasStoppedClock)
-      else this.serve(channel)
+      if (channel !== null) this.serve(channel)
+      else if (this.lullSteps > 0) this.disturbances.letTimePass()
+      else this.disturbances.disturb(this.target, this.hasStoppedClock)
       last = channel ?? last
     }
   }
@@ -105,7 +115,7 @@ export class Adversary {
 
   /** The channel to serve, or null for a disturbance. */
   private next(): Channel | null {
-    if (this.chance.happens(this.hurryShare)) return null
+    if (this.lullSteps === 0 && this.chance.happens(this.hurryShare)) return null
     const ready = this.channels.filter(this.isReady)
     return ready.length === 0 ? null : this.chance.pick(ready)
   }
@@ -139,6 +149,7 @@ export class Adversary {
   }
 
   private change(priest: Priest): void {
+    this.lullSteps = 0
     this.chance.weighted(this.changes).make(priest)
   }
 
@@ -150,6 +161,11 @@ export class Adversary {
       const share = kind === 'deliver' ? linkShare : kind === 'tick' ? 0.5 : this.heldShare
       this.hold(channel, this.chance.happens(share))
     }
+  }
+
+  private beginLull(): void {
+    this.releaseAll()
+    this.lullSteps = Math.ceil(this.chance.logBetween(20, 100))
   }
 
   private holdTypes(): void {

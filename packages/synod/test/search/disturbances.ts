@@ -14,7 +14,7 @@ export class Disturbances {
   /** The shares of ticks that are long enough for a timeout, and of those that all clocks make together. */
   private readonly longShare: number
   private readonly togetherShare: number
-  /** The share of disturbances that hit the priest whose ballot has changed last. */
+  /** The share of disturbances that hit the priest that has last reached a turning point. */
   private readonly aimedShare: number
   /** The share of writes that all have the same bytes. */
   private readonly anonymousShare: number
@@ -56,11 +56,11 @@ export class Disturbances {
     this.longShare = always(0.05, 0.6)
     this.togetherShare = chance.next()
     this.aimedShare = maybe(0.3, 0.9)
-    this.anonymousShare = maybe(0.3, 1, 0.15)
+    this.anonymousShare = maybe(0.5, 1, 0.2)
   }
 
   /**
-   * @param target the priest whose ballot has changed last
+   * @param target the priest that has last reached a turning point
    * @param hasStoppedClock whether time stands still for a priest
    */
   disturb(target: Priest | null, hasStoppedClock: (priest: Priest) => boolean): void {
@@ -98,6 +98,19 @@ export class Disturbances {
         return this.deliverOutOfTurn(kind, run.world.priest(peer), anyone)
       default:
         return run.act(kind, anyone.index, peer, chance.below(3))
+    }
+  }
+
+  /** In a lull, all priests run, all clocks tick together, and only an operator may want something. */
+  letTimePass(): void {
+    const { run, chance } = this
+    const { priests } = run.world
+    if (run.setup.spares > 0 && chance.happens(0.3)) this.askPresident('want', 0, chance.below(2 ** priests.length))
+    const ms = chance.pick([50, 150])
+    for (const priest of priests) {
+      if (priest.isInDoubt) run.act('crash', priest.index, priest.index, 2)
+      this.start(priest)
+      run.act('tick', priest.index, priest.index, ms)
     }
   }
 

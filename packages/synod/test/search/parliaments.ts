@@ -1,26 +1,36 @@
 import type { Chance } from './chance.js'
 import type { Setup } from './schedule.js'
 
-export type Kind = Pick<Setup, 'founders' | 'spares' | 'hasLedgerFaults'>
+export interface Kind {
+  /** Its share of the runs. */
+  readonly weight: number
+  readonly priests: readonly number[]
+  readonly hasLedgerFaults: boolean
+  readonly hasRollChanges: boolean
+}
 
-/** The kinds of parliament, and their shares of the runs. Most bugs show soonest among three priests. */
-export const KINDS: readonly (Kind & { readonly weight: number })[] = [
-  { weight: 5, founders: 3, spares: 0, hasLedgerFaults: false },
-  { weight: 2, founders: 3, spares: 0, hasLedgerFaults: true },
-  { weight: 1, founders: 5, spares: 0, hasLedgerFaults: true },
-  { weight: 2, founders: 3, spares: 2, hasLedgerFaults: true },
+/** The kinds of parliament. Most bugs show soonest among three priests. */
+export const KINDS: readonly Kind[] = [
+  { weight: 8, priests: [3], hasLedgerFaults: false, hasRollChanges: false },
+  { weight: 4, priests: [3], hasLedgerFaults: true, hasRollChanges: false },
+  { weight: 2, priests: [4, 5, 5], hasLedgerFaults: true, hasRollChanges: false },
+  { weight: 4, priests: [2, 3, 3], hasLedgerFaults: false, hasRollChanges: true },
+  { weight: 2, priests: [3, 4, 5], hasLedgerFaults: true, hasRollChanges: true },
 ]
 
 /** Draws the settings of a parliament. */
-export function drawSetup({ founders, spares, hasLedgerFaults }: Kind, chance: Chance, hasStepChecks: boolean): Setup {
+export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): Setup {
+  const { hasLedgerFaults, hasRollChanges } = kind
+  const priests = chance.pick(kind.priests)
+  const spares = hasRollChanges ? Math.min(priests - 1, chance.pick([1, 2])) : 0
   // From levels 6 and 7 on, the core sends more in its answers to heartbeats.
   const firstLevel = chance.pick([1, 6, 7])
   return {
-    founders,
+    founders: priests - spares,
     spares,
     hasLedgerFaults,
     // A change of the roll takes alpha decrees, and a run has only a few dozen.
-    alpha: chance.pick(hasLedgerFaults ? [1, 2, 3, 4] : [1, 2, 3, 8, 64]),
+    alpha: chance.pick(hasLedgerFaults || hasRollChanges ? [1, 2, 3, 4] : [1, 2, 3, 8, 64]),
     rankMs: chance.pick([0, 10, 100]),
     pageDecrees: chance.pick([1, 3, 100]),
     bounds: { pageBytes: chance.pick([1, 1_000, 1_000]), ...(chance.happens(0.25) ? tightBounds(chance) : {}) },

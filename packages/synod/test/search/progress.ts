@@ -14,11 +14,9 @@ const TICK_MS = 40
  * - Every priest that runs applies that write, and has a seat if its name is wanted.
  * - If no priest is absent, the feature level rises, and a requested change of the roll is completed.
  *
- * The paper's invariants I1 to I7 are checked before and afterwards. They cost too much to check them in every run.
  * @param absent a priest that stays away
  */
 export function checkProgress(world: World, absent: Priest | null): void {
-  world.watcher.checkConditions()
   world.tell?.(`the faults end${absent === null ? '' : `, but ${absent.name} stays absent`}`)
   new Calm(world, absent).run()
   world.watcher.checkConditions()
@@ -50,7 +48,8 @@ class Calm {
       this.restart()
       this.ask()
       this.finishWork()
-      if (this.whatIsMissing() === null || !this.hasMajority()) return
+      if (this.whatIsMissing() === null) return void this.world.cases.add('recovers')
+      if (!this.hasMajority()) return void this.world.cases.add('owes no progress')
       for (const priest of present) this.act('tick', priest, priest, TICK_MS)
     }
     throw new Error(`NO PROGRESS: ${this.whatIsMissing()}. ${present.map(standingOf).join('; ')}`)
@@ -121,14 +120,14 @@ class Calm {
   }
 
   /**
-   * Whether the parliament owes progress. Take the first decree that no present ledger holds as passed. It and the next
+   * Whether the parliament owes progress. Take the first decree that no present priest can supply. It and the next
    * alpha - 1 decrees may all be in flight, so each needs a majority of its roll, with ledgers that have not lost it.
    */
   private hasMajority(): boolean {
     const { watcher, setup } = this.world
     const { present } = this
     let first = 1
-    while (present.some(({ ledger }) => holdsDecree(ledger.state, first))) first += 1
+    while (watcher.passed.has(first) && present.some(({ ledger }) => holdsDecree(ledger.state, first))) first += 1
     for (let number = first; number < first + setup.alpha; number++) {
       const roll = watcher.rollOf(number)
       const able = present.filter(

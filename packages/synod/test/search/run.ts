@@ -26,6 +26,7 @@ export class Run implements Schedule {
     const { world } = this
     this.acts.push(act)
     if (act.kind === 'calm') checkProgress(world, act.how === 1 ? world.priest(act.priest) : null)
+    else if (act.kind === 'check') world.watcher.checkConditions()
     else world.act(act)
   }
 

@@ -107,7 +107,9 @@ export type ActKind =
   | 'put back'
   /** The priest saves a snapshot and drops the decrees before it. Priests that ask for them must skip ahead. */
   | 'cut'
-  // The end.
+  // Checks that cost too much for every step.
+  /** The paper's invariants I1 to I7 are checked for each decree. */
+  | 'check'
   /** All faults end, and the parliament must work again. If `how` is 1, this priest stays absent. */
   | 'calm'
 

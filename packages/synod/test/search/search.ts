@@ -1,5 +1,5 @@
 /*
- * A search for schedules that break a guarantee of the core.
+ * A search for schedules that break a guarantee of the core. docs/internals/SEARCH.md says how to use it.
  *
  * Read schedule.ts first, for what can happen. world.ts and priest.ts make it happen, and guarantees.ts and progress.ts
  * check the outcome. adversary.ts and disturbances.ts choose the acts of one run, and this file chooses where each run
@@ -16,12 +16,15 @@ import { reportSituations } from './situations.js'
 const STEPS = 300
 /** The share of runs that go on from a rare situation. */
 const GUIDED_SHARE = 0.8
-/** The share of runs that end with the check of progress, which costs as much as several runs. */
+/** The shares of runs that end with the check of I1 to I7, and with that of progress. Both are costly. */
+const CHECKED_SHARE = 0.4
 const CALM_SHARE = 0.05
 
 /** The runs that follow from one seed. Each run depends on what the earlier ones have reached. */
 export class Search {
   runs = 0
+  /** In how many runs each notable thing has happened. */
+  readonly cases = new Map<string, number>()
   private readonly chance: Chance
   /** Each kind of parliament has its own situations, or the many of the large ones would crowd out the others. */
   private readonly kinds
@@ -31,11 +34,6 @@ export class Search {
     this.hasStepChecks = hasStepChecks
     this.chance = new Chance(seed)
     this.kinds = KINDS.map((kind) => ({ ...kind, rare: new RareSituations(this.chance) }))
-  }
-
-  /** How many different situations the runs have reached. */
-  get situations(): number {
-    return this.kinds.reduce((sum, { rare }) => sum + rare.count, 0)
   }
 
   /** Makes so many more runs, but stops at the first that fails. */
@@ -63,7 +61,9 @@ export class Search {
       })
       new Adversary(run, chance).play(start === null ? STEPS : chance.logBetween(STEPS / 10, STEPS))
       run.world.onStep = null
+      if (chance.happens(CHECKED_SHARE)) run.act('check', 0)
       if (chance.happens(CALM_SHARE)) run.act('calm', chance.pick(run.world.priests).index, 0, chance.below(3))
+      for (const name of run.world.cases) this.cases.set(name, (this.cases.get(name) ?? 0) + 1)
     })
   }
 }

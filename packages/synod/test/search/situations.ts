@@ -18,7 +18,7 @@ export function reportSituations(world: World, report: (situation: number) => vo
 }
 
 /** What a priest is, and what happens to it. */
-function causeOf({ guarantees }: World, { core, role }: Priest, event: Event): number {
+function causeOf({ guarantees }: World, { core, role, isInDoubt }: Priest, event: Event): number {
   let hash = mix(codeOf(event.type === 'Received' ? event.message.type : event.type), codeOf(role))
   if (event.type === 'Received' && 'ballot' in event.message) {
     hash = mix(hash, order(event.message.ballot, core.nextBal))
@@ -26,6 +26,7 @@ function causeOf({ guarantees }: World, { core, role }: Priest, event: Event): n
   }
   if (role !== 'follower') hash = mix(hash, order(core.lastTried, core.nextBal))
   hash = mix(mix(hash, guarantees.hasPetitions(core)), guarantees.hasInquiries(core))
+  hash = mix(mix(hash, isInDoubt), core.missingAfter < core.passedTo)
   return mix(mix(mix(hash, core.isBehind), core.learnerReason !== null), core.roll !== core.latestRoll)
 }
 

@@ -32,8 +32,10 @@ export class World implements Surroundings {
   readonly priests: readonly Priest[]
   /** Called before each step of a core. The function that it returns is called with the step's effects. */
   onStep: ((priest: Priest, event: Event) => (effects: Effects) => void) | null = null
-  /** The priest whose ballot has last begun, won, ended or been refused. The adversary resets it. */
+  /** The priest that has last reached a turning point (see `isTurningPoint`). The adversary resets it. */
   stirred: Priest | null = null
+  /** The notable things that have happened, to show that the search gets there. */
+  readonly cases = new Set<string>()
   private readonly links: readonly Link[]
   private letters = 0
 
@@ -81,7 +83,9 @@ export class World implements Surroundings {
     const afterStep = this.onStep?.(priest, event)
     const effects = priest.core.step(event, priest.now)
     afterStep?.(effects)
-    if (effects.notices.some((notice) => 'ballot' in notice)) this.stirred = priest
+    for (const notice of effects.notices) this.cases.add(notice.event)
+    if (event.type === 'Applied' && event.plan?.isSettled === false) this.cases.add('changes the roll')
+    if (isTurningPoint(priest, event, effects)) this.stirred = priest
     return effects
   }
 
@@ -176,7 +180,9 @@ export class World implements Surroundings {
   private arrive(letter: Letter, to: Priest): void {
     to.receive(letter)
     // A priest stops when it receives a snapshot, and then starts again at once.
-    if (letter.message.type === 'Snapshot') this.start(to, to.latestLevel)
+    if (letter.message.type !== 'Snapshot' || to.isRunning) return
+    this.cases.add('skips ahead')
+    this.start(to, to.latestLevel)
   }
 
   private lose(from: Priest, to: Priest, count: number): void {
@@ -274,6 +280,15 @@ export class World implements Surroundings {
     priest.ledger.putBack(batch)
   }
 }
+
+/**
+ * Whether a ballot has begun, won, ended or been refused, a president has proposed a decree of its own, or a law has
+ * changed the roll.
+ */
+const isTurningPoint = ({ role }: Priest, event: Event, { notices, writes }: Effects): boolean =>
+  notices.some((notice) => 'ballot' in notice) ||
+  (role === 'president' && event.type !== 'Petition' && writes.some(({ type }) => type === 'Voted')) ||
+  (event.type === 'Applied' && event.rolls.length > 0)
 
 const isOfType = ({ message }: Letter, type: LetterType | undefined) => type === undefined || message.type === type
 
