@@ -6,7 +6,7 @@ import { Island } from '../../../../testing/priest/island.js'
 
 /** Keeps 1 of each payment. Its answers are those of `Bank`, so only snapshots show the edit. */
 class Fee extends Bank {
-  override apply(decree: Uint8Array): Uint8Array {
+  override apply(decree: Uint8Array) {
     const payment = read(decree)
     return super.apply(bytesOf({ ...payment, amount: payment.amount - 1 }))
   }
@@ -14,7 +14,7 @@ class Fee extends Bank {
 
 /** `Fee` with another layout of its snapshots, which shows only from two accounts on. */
 class Reversed extends Fee {
-  override snapshot(): Uint8Array {
+  override snapshot() {
     return bytesOf(read(super.snapshot()).reverse())
   }
 }
