@@ -133,6 +133,7 @@ export class Adversary {
     const how = kind === 'apply' ? this.chance.below(2) : 0
     const type = kind === 'deliver' ? letters.find(this.isOnTime)?.message.type : undefined
     this.run.act(kind, priest.index, peer.index, how, type)
+    this.disturbances.probe(priest)
   }
 
   private readonly hasStoppedClock = (priest: Priest): boolean =>

@@ -16,6 +16,8 @@ export class Disturbances {
   private readonly togetherShare: number
   /** The share of disturbances that hit the priest that has last reached a turning point. */
   private readonly aimedShare: number
+  /** The probability that a request follows at once when a president has done some work. */
+  private readonly probeShare: number
   /** The share of writes that all have the same bytes. */
   private readonly anonymousShare: number
 
@@ -56,6 +58,7 @@ export class Disturbances {
     this.longShare = always(0.05, 0.6)
     this.togetherShare = chance.next()
     this.aimedShare = maybe(0.3, 0.9)
+    this.probeShare = maybe(0.05, 0.6, 0.4)
     this.anonymousShare = maybe(0.5, 1, 0.2)
   }
 
@@ -78,7 +81,7 @@ export class Disturbances {
         return
       }
       case 'petition':
-        return this.askPresident(kind, peer, chance.happens(this.anonymousShare) ? 0 : 1 + chance.below(3))
+        return this.askPresident(kind, peer, this.drawWrites())
       case 'inquire':
         return this.askPresident(kind, peer, chance.below(4))
       case 'hand over':
@@ -99,6 +102,18 @@ export class Disturbances {
       default:
         return run.act(kind, anyone.index, peer, chance.below(3))
     }
+  }
+
+  /** A president may be wrong for a single step, so some runs ask it for reads and writes all the time. */
+  probe({ role, index }: Priest): void {
+    const { run, chance } = this
+    if (role !== 'president' || !chance.happens(this.probeShare)) return
+    if (chance.happens(0.6)) run.act('inquire', index)
+    else run.act('petition', index, index, this.drawWrites())
+  }
+
+  private drawWrites(): number {
+    return this.chance.happens(this.anonymousShare) ? 0 : 1 + this.chance.below(3)
   }
 
   /** In a lull, all priests run, all clocks tick together, and only an operator may want something. */
