@@ -28,7 +28,7 @@
  */
 
 export * from './browser.js'
-export * from './faults/draw-plan.js'
+export { drawPlan } from './faults/draw-plan.js'
 export * from './faults/plan.js'
 export * from './many-seeds.js'
 export { type Ending, EXIT, failureText, type Outcome, outcomeJson, outcomeText, replayLine, Tally } from './outcome.js'

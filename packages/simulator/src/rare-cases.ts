@@ -4,6 +4,8 @@
  */
 export const RARE_CASES = [
   'a new president takes over decrees',
+  'a president stands again with writes in flight',
+  'B3 applies after a change of the roll',
   'a LastVote has several pages',
   'a read at a deposed president',
   'a vouch for a deposed president',
@@ -28,8 +30,10 @@ export const RARE_CASES = [
 ] as const
 export type RareCase = (typeof RARE_CASES)[number]
 
+export type LogFields = Readonly<Record<string, unknown>>
+
 /** Returns the rare case that a priest's log line shows, if any. docs/reference/LOGS.md describes the fields. */
-export function rareCaseIn({ event, why, case: found }: Readonly<Record<string, unknown>>): RareCase | null {
+export function rareCaseIn({ event, why, case: found }: LogFields): RareCase | null {
   switch (event) {
     case 'takes over':
       return 'a new president takes over decrees'
@@ -50,5 +54,25 @@ export function rareCaseIn({ event, why, case: found }: Readonly<Record<string, 
       return 'a law is rebuilt'
     default:
       return null
+  }
+}
+
+/** Finds the rare cases in which one priest, while it presides, does what normally only a candidate does. */
+export class OfficeCases {
+  private readonly reached: Set<RareCase>
+  private readonly hasWritesInFlight: () => boolean
+  private presides = false
+
+  constructor(reached: Set<RareCase>, hasWritesInFlight: () => boolean) {
+    this.reached = reached
+    this.hasWritesInFlight = hasWritesInFlight
+  }
+
+  logged({ event }: LogFields): void {
+    if (this.presides && event === 'takes over') this.reached.add('B3 applies after a change of the roll')
+    if (this.presides && event === 'stood' && this.hasWritesInFlight())
+      this.reached.add('a president stands again with writes in flight')
+    if (event === 'presides') this.presides = true
+    else if (event === 'stood' || event === 'resigned' || event === 'entered') this.presides = false
   }
 }

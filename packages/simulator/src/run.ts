@@ -16,6 +16,7 @@ import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
 import { runDepositionPhase } from './deposition-phase.js'
 import { drawPlan } from './faults/draw-plan.js'
+import { drawsDuels, duelKindOf, planOfDuels } from './faults/duels.js'
 import { Faults, LastingFaults } from './faults/faults.js'
 import { Messengers } from './faults/message-faults.js'
 import { type CitizenPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
@@ -91,19 +92,23 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   const outcome = await outcomeOf(new SeedRun(options), 'run')
   const { seed, changePlan } = options
   if (outcome.ending !== 'clean' || changePlan !== undefined) return outcome
-  // Some seeds have extra runs, which test law deploys, the client library and accounts. Each runs without logging, and
-  // is repeated with logging if it fails.
-  const deploys = drawsDeploys(seed) ? await simulateDeploys({ seed }) : null
-  if (deploys !== null && deploys.ending !== 'clean') return await simulateDeploys(options)
-  const programs = drawsPrograms(seed) ? await simulatePrograms({ seed }) : null
-  if (programs !== null && programs.ending !== 'clean') return await simulatePrograms(options)
-  const accounts = drawsAccounts(seed) ? await simulateAccounts({ seed }) : null
-  if (accounts !== null && accounts.ending !== 'clean') return await simulateAccounts(options)
-  const runs = [outcome, deploys, programs, accounts]
-  const reached = RARE_CASES.filter((name) => runs.some((run) => run?.reached.includes(name)))
-  if (programs === null) return { ...outcome, reached }
-  const trace = createHash('sha256').update(outcome.trace).update(programs.trace).digest('hex').slice(0, 16)
-  return { ...outcome, reached, trace }
+  // Some seeds have extra runs. Each runs without logging, and is repeated with logging if it fails.
+  const extras = [
+    drawsDeploys(seed) && simulateDeploys,
+    drawsPrograms(seed) && simulatePrograms,
+    drawsAccounts(seed) && simulateAccounts,
+    drawsDuels(outcome.plan) && simulateDuels,
+  ].filter((extra) => extra !== false)
+  const runs = [outcome]
+  for (const extra of extras) {
+    const run = await extra({ seed })
+    if (run.ending !== 'clean') return await extra(options)
+    runs.push(run)
+  }
+  const reached = RARE_CASES.filter((name) => runs.some((run) => run.reached.includes(name)))
+  if (runs.length === 1) return { ...outcome, reached }
+  const traces = runs.map(({ trace }) => trace).join('')
+  return { ...outcome, reached, trace: createHash('sha256').update(traces).digest('hex').slice(0, 16) }
 }
 
 /** Runs a seed's machines and faults with careless client programs, even if {@link simulate} would skip that run. */
@@ -117,6 +122,18 @@ export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
 /** Runs a seed's machines and faults while accounts are changed and revoked. */
 export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfAccounts }), 'runAccounts')
+
+/** Runs a seed's machines while presidents are deposed again and again, even if {@link simulate} would skip that run. */
+export function simulateDuels(options: RunOptions): Promise<Outcome> {
+  const kind = duelKindOf(options.seed)
+  const [planOfClients, run] =
+    kind === 'accounts'
+      ? ([planOfAccounts, 'runAccounts'] as const)
+      : kind === 'programs'
+        ? ([planOfPrograms, 'runPrograms'] as const)
+        : ([(plan: Plan) => plan, 'run'] as const)
+  return outcomeOf(new SeedRun({ ...options, changePlan: (plan) => planOfClients(planOfDuels(plan, kind)) }), run)
+}
 
 async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs'}`): Promise<Outcome> {
   const crash = (error: unknown) =>

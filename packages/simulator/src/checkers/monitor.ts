@@ -75,6 +75,7 @@ export class Monitor {
    * deposed.
    */
   private presiding: Ballot | null = null
+  private readonly lastWrites = new Map<string, number>()
   /** The last decree number for which {@link onRollStep} was called. */
   private lastRollStep = 0
   /**
@@ -142,7 +143,14 @@ export class Monitor {
     if (compareBallots(ballot, this.presiding) < 0) this.reached.add('a vouch for a deposed president')
   }
 
-  private noteProposal({ ballot, from, decrees: [first] }: BeginBallot): void {
+  /** The first number in the last proposal of this priest that did not begin with an olive-day; 0 for none. */
+  lastWriteOf(name: string): number {
+    return this.lastWrites.get(name) ?? 0
+  }
+
+  private noteProposal({ ballot, from, decrees }: BeginBallot): void {
+    const [first] = decrees
+    if (first?.length) this.lastWrites.set(ballot.by.name, from)
     this.presiding = higherBallot(this.presiding, ballot)
     if (from <= this.lastRollStep || first === undefined || first.length === 0) return
     const kind = decodeEnvelope(first)?.kind

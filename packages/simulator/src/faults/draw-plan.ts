@@ -397,11 +397,15 @@ function drawReleases(of: Chance): Partial<Plan> {
   return chance.happens(SHARE) ? { olderReleaseShare: chance.between(0.2, 0.9) } : {}
 }
 
-function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance): Partial<Plan> {
+export function drawRollChanges(
+  { priests, alpha, rival, lawError }: Plan,
+  of: Chance,
+  share = ROLL_CHANGES_SHARE,
+): Partial<Plan> {
   const chance = of.split(PURPOSES.rollChanges)
   // A law's wrong answer is detected only if two other priests outvote it.
   const seatsMin = lawError === null ? 1 : 3
-  if (!chance.happens(ROLL_CHANGES_SHARE) || rival !== null || priests.length < seatsMin) return {}
+  if (!chance.happens(share) || rival !== null || priests.length < seatsMin) return {}
   const spares = SPARE_NAMES.slice(0, chance.integer(2, SPARE_NAMES.length)).map((name) => {
     const [spare, like] = [drawPriest(name, chance.split(name)), chance.pick(priests)]
     return { ...spare, processor: like.processor, disk: { ...spare.disk, bytesPerMs: like.disk.bytesPerMs } }
@@ -426,9 +430,13 @@ function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance):
 }
 
 /** Sometimes adds programs that take leases and locks. The law of these runs has no counters. */
-function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, of: Chance): Partial<Plan> {
+export function drawLeases(
+  { citizens, registers, faults, rival, largeValues }: Plan,
+  of: Chance,
+  share = SHARE,
+): Partial<Plan> {
   const chance = of.split(PURPOSES.leases)
-  if (!chance.happens(SHARE) || rival !== null || largeValues !== null) return {}
+  if (!chance.happens(share) || rival !== null || largeValues !== null) return {}
   const locks = chance.integer(1, 3)
   const rarer = chance.logBetween(...RARER_FAULTS)
   const holders = Array.from({ length: chance.integer(2, 6) }, (_, i) => {

@@ -1,6 +1,7 @@
 import { DISK_RESERVE_BYTES, readLedger } from '@paxon/ledger'
 import type { Chance } from '../world/chance.js'
 import type { GodHost, PriestHost, World } from '../world/hosts.js'
+import { Duels } from './duels.js'
 import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.js'
 import type { Fault, LastingFault } from './plan.js'
 
@@ -48,6 +49,20 @@ export class Faults {
     const { faults, rollChanges } = this.world.plan
     const rarer = rollChanges?.rarerFaults ?? 1
     for (const [fault, meanMs] of Object.entries(faults)) this.schedule(fault as Fault, meanMs * rarer)
+    if (this.world.plan.duels !== undefined) this.beginDuels()
+  }
+
+  private beginDuels(): void {
+    const site = {
+      hosts: () => this.hosts,
+      hasEnded: () => this.hasEnded,
+      repairLater: (repair: () => void, ms: number) => this.repairLater(repair, ms),
+      kill: (host: PriestHost) => this.strike('kill', this.chance, host),
+    }
+    const duels = new Duels(this.world, site, this.chance.split('duels'))
+    for (const host of this.machines) host.onLogged = (event) => duels.logged(host, event)
+    const president = this.hosts.find(({ name, status }) => status?.president === name)
+    if (president !== undefined) duels.logged(president, 'presides')
   }
 
   /**
@@ -116,8 +131,7 @@ export class Faults {
     this.counts[fault] = (this.counts[fault] ?? 0) + 1
   }
 
-  private strike(fault: Exclude<Fault, LedgerFault>, chance: Chance): void {
-    const host = chance.pick(this.hosts)
+  private strike(fault: Exclude<Fault, LedgerFault>, chance: Chance, host = chance.pick(this.hosts)): void {
     const { links } = this.world
     this.count(fault)
     this.log(fault === 'power loss of all' || fault === 'god killed' ? fault : `${fault}: ${host.name}`)

@@ -39,6 +39,8 @@ export interface Plan {
   readonly sharers: readonly HolderPlan[]
   /** Null except in the extra run that tests the client library with application programs. */
   readonly programs: ProgramsPlan | null
+  /** Only in the extra run with duels. */
+  readonly duels?: DuelsPlan
   /** Null if no law gives a wrong answer. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's default intervals, which are so long that no run saves a snapshot or truncates a ledger. */
@@ -93,6 +95,14 @@ export interface PriestPlan {
   /** The gods (supervisors) that the priest tries, in order. */
   readonly gods: readonly string[]
   readonly lastResort?: boolean
+}
+
+/** Faults that are aimed at each change of the ballot (duels.ts). */
+export interface DuelsPlan {
+  /** Whether the clock of a deposed president may run far more slowly than leases allow. */
+  readonly hasSlowClocks: boolean
+  /** The probability that a president is killed as it is cut off. */
+  readonly killShare: number
 }
 
 /** How a simulated operator changes the roll during the faults. */

@@ -21,7 +21,7 @@ import { damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-da
 import type { Messengers } from '../faults/message-faults.js'
 import { type DiskPlan, ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
-import { type RareCase, rareCaseIn } from '../rare-cases.js'
+import { type LogFields, OfficeCases, type RareCase, rareCaseIn } from '../rare-cases.js'
 import type { Chance } from './chance.js'
 import { type LargeValues, reportingKeyValueLaw, SimulatedLaw } from './law.js'
 import type { Links } from './link-delays.js'
@@ -72,6 +72,8 @@ export class PriestHost {
   readonly diskLatency: DiskLatency
   /** Called when the priest has shut down or stopped by itself. */
   onDown: () => void = () => {}
+  /** Called with the event of each line that the priest logs. */
+  onLogged: (event: unknown) => void = () => {}
   private readonly world: World
   private readonly plan: PriestPlan
   private readonly chance: Chance
@@ -110,7 +112,14 @@ export class PriestHost {
     this.name = plan.name
     this.hostname = plan.name
     this.inService = world.plan.priests.includes(plan)
-    this.log = traceLog(world, plan.name)
+    const office = new OfficeCases(
+      world.reached,
+      () => world.monitor.lastWriteOf(this.name) > (this.status?.passed ?? 0),
+    )
+    this.log = traceLog(world, plan.name, (fields) => {
+      office.logged(fields)
+      this.onLogged(fields.event)
+    })
     world.histories.follow(() => this.status)
     const diskChance = chance.split('disk')
     this.diskLatency = new DiskLatency(world.scheduler, plan.disk, diskChance)
@@ -444,6 +453,13 @@ export class PriestHost {
     this.running?.process.resume()
   }
 
+  /** Multiplies the rate of the running priest's clock by `factor`. @returns a function that ends that */
+  slowClock(factor: number): () => void {
+    const process = this.running?.process
+    process?.scaleClock(factor)
+    return () => process?.scaleClock(1)
+  }
+
   /** Like SIGTERM. */
   leave(): void {
     const { running } = this
@@ -707,12 +723,17 @@ export class DiskLatency {
 }
 
 /** Returns a `Log` that writes to the run's log. */
-function traceLog({ scheduler, trace, histories, reached }: World, who: string): Log {
-  const log = (fields: Readonly<Record<string, unknown>>, text: string) => {
+function traceLog(
+  { scheduler, trace, histories, reached }: World,
+  who: string,
+  onLine?: (fields: LogFields) => void,
+): Log {
+  const log = (fields: LogFields, text: string) => {
     trace.log(scheduler.now, who, text)
     histories.logged(who, fields)
     const rare = rareCaseIn(fields)
     if (rare !== null) reached.add(rare)
+    onLine?.(fields)
   }
   return { debug: log, info: log, warn: log, error: log }
 }

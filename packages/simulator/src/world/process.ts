@@ -26,7 +26,11 @@ export type Timers = Pick<Scheduler, 'now' | 'after'>
  */
 export class SimulatedProcess {
   private readonly scheduler: Timers
-  private readonly rate: number
+  private readonly usualRate: number
+  /** The clock has run at `rate` since the virtual time `since`, when it showed `shown`. */
+  private pace: { readonly rate: number; readonly since: number; readonly shown: number }
+  /** For each timer that has not fired, a function that schedules it again for the current `pace`. */
+  private readonly timers = new Set<() => void>()
   private readonly turnMs: number
   private state: 'running' | 'paused' | 'dead' = 'running'
   /** Calls queued while the process is paused or busy. */
@@ -42,26 +46,50 @@ export class SimulatedProcess {
    */
   constructor(scheduler: Timers, rate: number, turnMs: number, processor: ProcessorPlan | null = null) {
     this.scheduler = scheduler
-    this.rate = rate
+    this.usualRate = rate
+    this.pace = { rate, since: 0, shown: 0 }
     this.turnMs = turnMs
     this.processor = processor && new Processor(processor)
   }
 
   readonly clock: Clock = {
     wallNow: () => this.clock.now(),
-    now: () => this.scheduler.now * this.rate,
+    now: () => this.pace.shown + (this.scheduler.now - this.pace.since) * this.pace.rate,
     after: (ms, call) => {
       let isCancelled = false
-      const cancel = this.scheduler.after(ms / this.rate, () =>
+      const dueAt = this.clock.now() + ms
+      const fire = () => {
+        this.timers.delete(reschedule)
         this.run(() => {
           if (!isCancelled) call()
-        }),
-      )
+        })
+      }
+      let cancel = this.scheduler.after(this.virtualMs(ms), fire)
+      const reschedule = () => {
+        cancel()
+        cancel = this.scheduler.after(this.virtualMs(Math.max(0, dueAt - this.clock.now())), fire)
+      }
+      this.timers.add(reschedule)
       return () => {
         isCancelled = true
+        this.timers.delete(reschedule)
         cancel()
       }
     },
+  }
+
+  /**
+   * Converts a duration on this process's clock to virtual time. Once the pace has changed, rounding can let a timer fire
+   * just before its time, and the process would then set it again for ever. So such timers are a microsecond late.
+   */
+  private virtualMs(ms: number): number {
+    return ms / this.pace.rate + (ms > 0 && this.pace.since > 0 ? 0.001 : 0)
+  }
+
+  /** Lets the clock run at `factor` times its usual rate from now on. */
+  scaleClock(factor: number): void {
+    this.pace = { rate: this.usualRate * factor, since: this.scheduler.now, shown: this.clock.now() }
+    for (const reschedule of this.timers) reschedule()
   }
 
   readonly endOfTurn = (call: () => void): void => {

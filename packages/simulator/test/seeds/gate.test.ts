@@ -1,13 +1,20 @@
 import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { Process } from '../../../../testing/processes/process.js'
+import { drawsDuels } from '../../src/faults/duels.js'
 import { drawPlan, type Plan } from '../../src/index.js'
-import { RARE_CASES } from '../../src/rare-cases.js'
+import { RARE_CASES, type RareCase } from '../../src/rare-cases.js'
 import { drawsDeploys } from '../../src/world/deploys.js'
 import { PROGRAMS, seedsOf, WHOLE } from './gate-seeds.js'
 
 /** The seeds take a few minutes of one processor. The command itself ends a seed that stands still. */
 const RUN_MS = 1_800_000
 jest.setTimeout(2 * RUN_MS)
+
+/**
+ * This case needs a change of the roll to pass without the olive-days that are proposed with it, and then an election
+ * among priests that know no more. The scenario `laterRollOvertakes` in `synod` scripts it.
+ */
+const TOO_RARE: RareCase = 'B3 applies after a change of the roll'
 
 /** The built command is quicker than the sources under jest, and uses all processors. */
 async function reachedBy({ seed, seeds }: typeof WHOLE | typeof PROGRAMS, ...flags: string[]) {
@@ -22,7 +29,8 @@ async function reachedBy({ seed, seeds }: typeof WHOLE | typeof PROGRAMS, ...fla
 
 test("the gate's seeds are clean, and reach each rare case", async () => {
   const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs')]
-  expect(RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))).toEqual([])
+  const missed = RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))
+  expect(missed.filter((name) => name !== TOO_RARE)).toEqual([])
 })
 
 test.each<[string, (plan: Plan) => unknown]>([
@@ -39,6 +47,7 @@ test.each<[string, (plan: Plan) => unknown]>([
   ['a gray phase', ({ gray }) => gray],
   ['two gods that found the same roll', ({ rival, priests }) => rival && rival.names.length === priests.length],
   ['two gods that found different rolls', ({ rival, priests }) => rival && rival.names.length < priests.length],
+  ['duels', drawsDuels],
   ['deploys of a law', ({ seed }) => drawsDeploys(seed)],
 ])("several of the gate's seeds have %s", (_, has) => {
   expect(seedsOf(WHOLE).map(drawPlan).filter(has).length).toBeGreaterThan(1)
