@@ -198,6 +198,7 @@ test.each([
   if (was === 'unknown')
     jest.spyOn(citizen, 'past').mockImplementation(async function* () {
       yield { key, value: 'old', version: 1, lifetime: was }
+      return undefined
     })
   const plan = await planUndo(citizen, { key }, only(mistake))
   expect(plan).toMatchObject({ changes: [], keepsValue: fails })
