@@ -41,6 +41,8 @@ export const peerHelloSchema = object({
     base: numberSchema,
     /** The last decree in the sender's ledger when it was given this law. */
     loadedAt: numberSchema,
+    /** The decree that had paused the law when the sender was given it. Missing if it was running, and up to 0.13.0. */
+    loadedInPause: numberSchema.optional(),
     /** Missing for revision 1. */
     revision: numberSchema.optional(),
     /** A checksum of each command name of the law. */

@@ -435,8 +435,9 @@ export class LawExecutor {
   /**
    * @internal A streaming {@link restore} for a snapshot of `length` bytes. The built-in law parses each chunk on
    * arrival; any other law gets the whole snapshot at the end. Both `add` and `finish` may throw what `restore` throws.
+   * @param onRestored gets the whole snapshot after the law has, unless it was streamed
    */
-  restoreInPieces(length: number): Restoring {
+  restoreInPieces(length: number, onRestored?: (snapshot: Uint8Array) => void): Restoring {
     // Allocating the full length is cheap: the OS commits only the part that is written. For the built-in law that is
     // about the header, since the rest is streamed.
     let gathered = new Uint8Array(length)
@@ -459,7 +460,10 @@ export class LawExecutor {
         begun.store.add(reader.bytes(reader.left))
       },
       finish: () => {
-        if (begun === null) return this.restore(gathered.subarray(0, size))
+        if (begun === null) {
+          this.restore(gathered.subarray(0, size))
+          return onRestored?.(gathered.subarray(0, size))
+        }
         begun.store.finish()
         this.goOnFrom(begun.head)
       },

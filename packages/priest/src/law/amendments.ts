@@ -47,6 +47,8 @@ const THROWN_CHARS_MAX = 200
 export class Amendments {
   /** The revision of this priest's law. */
   readonly revision: number
+  /** The decree of the pause during which this process was started; undefined if none is known. */
+  readonly loadedInPause: number | undefined
   private readonly options: AmendmentsOptions
   private readonly commands: readonly string[] | null
   /** The decree number of the last `amend` proposed here. */
@@ -61,6 +63,8 @@ export class Amendments {
     this.options = options
     this.revision = options.executor.defined?.revision ?? 1
     this.commands = options.executor.defined?.commands ?? null
+    const { pausedAt } = options.executor.terms
+    this.loadedInPause = this.isPaused && options.loadedAt >= pausedAt ? pausedAt : undefined
   }
 
   get isPaused(): boolean {
@@ -258,20 +262,18 @@ export class Amendments {
 
   /**
    * Whether this process has run, or its ledger has waited, since before the last change of the law, while a majority
-   * still runs the code that it loaded during that change. A rolling deploy then explains no difference between them:
-   * it would have restarted one side. That assumes that no deploy begins with a priest that is still away.
+   * still runs the code that it loaded during that change. A rolling deploy then explains a difference between them
+   * only if it has begun with this priest, while it was still away.
    */
   get hasMissedChange(): boolean {
     const { me, executor, core, loadedAt, hellos } = this.options
-    const { pausedAt, amendedAt, mode } = executor.terms
+    const { pausedAt, mode } = executor.terms
     // A ledger that was empty at the start tells nothing about the age of the code, unless it is a founder's.
     const { name, incarnation } = core.roll.find(({ birth }) => birth === me) ?? {}
     const isFounder =
       incarnation === 1 && executor.membership.seats.some((seat) => seat.name === name && seat.since === 1)
     if (mode !== 'running' || loadedAt >= pausedAt || (loadedAt === 0 && !isFounder)) return false
-    const changed = hellos().filter(
-      ({ ownLaw }) => ownLaw && ownLaw.loadedAt >= pausedAt && ownLaw.loadedAt < amendedAt,
-    )
+    const changed = hellos().filter(({ ownLaw }) => ownLaw?.loadedInPause === pausedAt)
     const told = (birth: Birth) => (changed.some((hello) => hello.birth === birth) ? 'changed' : undefined)
     return tally(core.roll, 'changed', told).kind === 'agreed'
   }

@@ -17,6 +17,7 @@ import {
   type LegislatorCore,
   nameOf,
   type RollPlan,
+  sameDecree,
 } from '@paxon/synod'
 import type { LawState, PriestStatus, RollState } from '@paxon/wire'
 import { beginSlice } from './apply-queue.js'
@@ -98,6 +99,8 @@ export class LawKeeper {
    * Whether the law was rebuilt because its snapshot differed from a majority's. Cleared when a later snapshot matches.
    */
   private wasStateRebuilt = false
+  /** Whether that rebuild has shown that this law writes the last agreed state with the same bytes as the majority. */
+  private hasAgreedLayout = false
   /**
    * The highest feature level seen so far. The executor's own level can fall, since a rebuild returns it to an older
    * snapshot.
@@ -363,12 +366,12 @@ export class LawKeeper {
    * Called when this law's snapshot differs from a majority's. The first time, the law is rebuilt. A second difference
    * is tolerated: the law's answers still match, so it may just serialize the same state differently, as during an
    * upgrade.
-   * @param hasMissedChange rules that explanation out, so the law stops answering. Equal answers do not prove equal
-   * states, since an answer need not show what its decree wrote
+   * @param hasMissedChange rules that explanation out if the law has the agreed layout, so the law stops answering.
+   * Equal answers do not prove equal states, since an answer need not show what its decree wrote
    * @returns whether a rebuild has begun
    */
   stateDiffers(why: string, hasMissedChange = false): boolean {
-    if (this.verdict.mayRead && hasMissedChange)
+    if (this.verdict.mayRead && hasMissedChange && this.wasStateRebuilt && this.hasAgreedLayout)
       this.notDeterministic(
         `${why}, and it has missed a change of the law. Restart it with the law of the other priests`,
       )
@@ -410,7 +413,11 @@ export class LawKeeper {
     if (theirs !== null) this.wasRebuilt = true
     this.highestLevel = this.level
     this.timeBeforeRebuild = executor.time
-    this.rebuild = new Replay(this.options, this.reportedTo, {
+    const compareLayout = (agreed: Uint8Array) => {
+      this.hasAgreedLayout = sameDecree(executor.snapshot(), agreed)
+    }
+    const law = this.options.isOwn && theirs === null ? { ...this.options, onRestored: compareLayout } : this.options
+    this.rebuild = new Replay(law, this.reportedTo, {
       upTo: () => this.requestedTo,
       readBytes: REBUILD_BYTES,
       beginSlice: () => beginSlice(clock),

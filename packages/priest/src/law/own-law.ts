@@ -187,5 +187,7 @@ export function ownLawHello(
   const known = own?.known ?? { ...ledger.durableState.agreed, base: 0 }
   const hasSeals = law instanceof FunctionsLaw && law.seals.length <= SEALS_MAX
   const revision = law instanceof FunctionsLaw && law.revision > 1 && { revision: law.revision }
-  return { ownLaw: { ...known, loadedAt, ...revision, ...(hasSeals && { seals: [...law.seals] }) } }
+  const loadedInPause = own?.amendments.loadedInPause
+  const loaded = { loadedAt, ...(loadedInPause !== undefined && { loadedInPause }) }
+  return { ownLaw: { ...known, ...loaded, ...revision, ...(hasSeals && { seals: [...law.seals] }) } }
 }

@@ -23,6 +23,8 @@ export interface RestoreOptions {
   readonly isWanted: () => boolean
   /** Reports how many bytes of the snapshot have been read. */
   readonly onRead: (bytes: number, of: number) => void
+  /** Gets the snapshot from which a user-defined law was just restored. */
+  readonly onRestored?: (snapshot: Uint8Array) => void
 }
 
 /**
@@ -42,7 +44,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
   if (newest === undefined) return done(keptFrom > 1 ? new NoSnapshotError() : end(() => executor.restore(firstState)))
 
   const { number, bytes: length } = newest
-  const restoring = executor.restoreInPieces(length)
+  const restoring = executor.restoreInPieces(length, options.onRestored)
   // A majority has the same snapshot, so blame a failure on the law's `restore`, not on the disk.
   const ended = (error: Error | null) =>
     done(error === null || error instanceof NewerLevelError ? error : cannotRestore(number, error))

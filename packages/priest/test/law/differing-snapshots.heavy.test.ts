@@ -19,6 +19,13 @@ class Reversed extends Fee {
   }
 }
 
+/** `Fee` with another layout of its snapshots, which shows in every state. */
+class Spaced extends Fee {
+  override snapshot(): Uint8Array {
+    return Uint8Array.of(...super.snapshot(), 0x20)
+  }
+}
+
 /** Changes the law from `Bank` to `Fee` without gamma. */
 async function changedWithoutGamma(how: 'is down' | 'is cut off' | 'loses its disk') {
   const island = new Island('alpha', 'beta', 'gamma')
@@ -44,6 +51,7 @@ async function changedWithoutGamma(how: 'is down' | 'is cut off' | 'loses its di
   return {
     start,
     gamma,
+    resume: () => done(citizen.resumeLaw()),
     /** Pays bob, and lets all priests compare a snapshot. */
     async payAndSave() {
       await island.until(() => island.names.every(isReady))
@@ -103,6 +111,22 @@ describe.each(['is down', 'loses its disk'] as const)('with a priest that %s dur
 test('a priest with a new disk may be the first to get another layout', async () => {
   const { start, payAndSave, balances } = await changedWithoutGamma('loses its disk')
   await start(Reversed, 'gamma')
+  await payAndSave()
+  expect(await balances()).toEqual([9, 9, 9])
+})
+
+test('a priest that was down during a change may be the first to get another layout', async () => {
+  const { start, payAndSave, balances } = await changedWithoutGamma('is down')
+  await start(Spaced, 'gamma')
+  await payAndSave()
+  expect(await balances()).toEqual([9, 9, 9])
+})
+
+test('resuming a running law during a deploy of another layout stops no priest', async () => {
+  const { start, resume, payAndSave, balances } = await changedWithoutGamma('is down')
+  await start(Fee, 'gamma')
+  for (const name of ['alpha', 'beta']) await start(Reversed, name)
+  await resume()
   await payAndSave()
   expect(await balances()).toEqual([9, 9, 9])
 })
