@@ -6,5 +6,5 @@
  */
 export const HELD_VIEW = Symbol('held view')
 
-/** Marks a watch that a priest relays to an HTTP caller. */
+/** Marks a watch that a priest relays to an HTTP caller, and the citizen through which it relays their calls. */
 export const RELAYED = Symbol('relayed')

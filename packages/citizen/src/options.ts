@@ -213,7 +213,7 @@ function urlFrom(text: string): ParliamentUrl {
   }
 }
 
-export const isPriestHere = (at: CitizenOptions['at']): at is PriestHere =>
+const isPriestHere = (at: CitizenOptions['at']): at is PriestHere =>
   typeof at === 'object' && at !== null && 'here' in at
 
 /** If `at` is a priest in the same program, replaces it with that priest's address and network. */

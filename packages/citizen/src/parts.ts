@@ -19,20 +19,14 @@ import { LastSeen } from './connection/last-seen.js'
 import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
 import { closedError } from './errors.js'
+import { RELAYED } from './internal-options.js'
 import { Turns } from './keys/turns.js'
 import { HandedLeases, type Writing, writingThrough } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
 import { OnceQueues } from './locks/once-queues.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
-import {
-  type CitizenOptions,
-  checkCitizenOptions,
-  deadlineFrom,
-  isPriestHere,
-  parliamentFrom,
-  withPriestHere,
-} from './options.js'
+import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
 import { OrderlyEnd } from './orderly-end.js'
 import { timesFor } from './scaled-timeouts.js'
 import { withSharedTimers } from './shared-timers.js'
@@ -80,7 +74,7 @@ export function partsFor(given: CitizenOptions): Parts {
     return { client: wordsFor(options), leases: kept.length > 0 ? kept : undefined }
   }
   const first = spread ? chance() : 0
-  const isRelay = isPriestHere(given.at)
+  const isRelay = RELAYED in given
   const search = { network, clock, times, chance, first, learn, followRestore, isRelay, book, lastSeen, introduce }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls

@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen, RELAYED } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { type Bearer, type HttpCounts, type HttpDoor, type HttpHost, LIMITED_PART } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
@@ -224,7 +224,8 @@ export class Door implements HttpDoor {
     const { clock, roundTripMs } = this.host
     const here = this.host.hereAs(entry, secret?.version)
     if (here.ended?.aborted) throw new ParliamentError('ABORTED', 'The account was changed meanwhile.', 'none')
-    const citizen = new Citizen({ at: { here }, clock, roundTripMs })
+    const options = { at: { here }, clock, roundTripMs, [RELAYED]: true }
+    const citizen = new Citizen(options)
     const isAccount = entry !== null && secret?.version !== undefined
     const client = {
       citizen,

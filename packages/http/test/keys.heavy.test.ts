@@ -237,6 +237,22 @@ test('a write that is proposed and not answered in time is 504', async () => {
   expect(answer).toMatchObject(refused(504, 'OUTCOME_UNKNOWN', /./, 'unknown'))
 })
 
+test("a write does not wait for other callers' writes in order to fence one of unknown outcome", async () => {
+  await island.call('put', { key: 'late', value: 'before' })
+  let goOn = () => {}
+  island.disksGoOn = new Promise((resolve) => {
+    goOn = resolve
+  })
+  const older = island.post('put', { key: 'older', value: 'v' })
+  const outcomes: unknown[] = []
+  // By the second round, `older` has certainly arrived before an uncertain write.
+  for (let round = 0; round < 3; round++)
+    outcomes.push((await island.post('put', { key: 'late', value: 'after', deadlineMs: 200 })).json.error.outcome)
+  goOn()
+  await older
+  expect(outcomes).toEqual(['unknown', 'unknown', 'unknown'])
+})
+
 test('the manual lists the routes, statuses and metrics of the door', async () => {
   const page = (name: string) => readFileSync(join(__dirname, '../../../docs', `${name}.md`), 'utf8')
   const routes = ROUTES.map(({ method, path }) => `${method} ${path === KEY_PATH ? '/v1/keys/KEY' : path}`)

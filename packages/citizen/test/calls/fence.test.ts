@@ -1,7 +1,6 @@
-import { MemoryNetwork } from '@paxon/messenger'
 import { onePriest, type Petition } from '../../../../testing/citizen/fake-priest.js'
 import { failure } from '../../../../testing/citizen/world.js'
-import { Citizen } from '../../src/index.js'
+import { Citizen, RELAYED } from '../../src/index.js'
 
 const UNKNOWN = { code: 'OUTCOME_UNKNOWN', outcome: 'unknown' }
 
@@ -69,10 +68,20 @@ test('releases and ends of leases overtake the writes that wait', async () => {
   expect(parliament.executed.join()).not.toContain('shipped')
 })
 
-test("the client in a priest's process does not wait, since its writes come from unrelated callers", async () => {
+test('the client of a program that embeds its priest fences like any other', async () => {
+  const { world, alpha, deliver, fail } = setUp()
+  const embedded = new Citizen({ at: { here: { url: alpha.url, network: world.network() } }, clock: world })
+  await fail(embedded)
+  world.after(200, () => deliver('older'))
+  await world.until(embedded.put('order', 'shipped'))
+  deliver('uncertain')
+  expect(await world.until(embedded.get('order'))).toMatchObject({ value: 'shipped' })
+})
+
+test('the client of the HTTP API does not wait, since its writes come from unrelated callers', async () => {
   const { world, alpha, fail } = setUp()
-  const here = { url: alpha.url, network: new MemoryNetwork(world.hub, 'door') }
-  const door = new Citizen({ at: { here }, clock: world })
+  const options = { at: alpha.url, [RELAYED]: true }
+  const door = world.citizen(options)
   await fail(door)
   await world.until(door.put('other', 'v'), 10)
 })
