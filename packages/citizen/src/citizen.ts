@@ -558,7 +558,7 @@ export class Citizen implements Record<StepName, unknown> {
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what: KeyRange, options?: PageOptions): Promise<Page>
   page(what: KeyRange, options?: PageOptions): Promise<Page> {
-    return yielding(this.#parts.clock, page(this.#calls.list, what, options))
+    return yielding(this.#parts.clock, page(this.#calls, what, options))
   }
 
   /**

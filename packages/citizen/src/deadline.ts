@@ -1,6 +1,6 @@
 import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 import type { CallOptions } from './options.js'
-import { PREMISES, type Premises, premisesOf } from './premises.js'
+import { PREMISES, type Premises, premisesOf, restingOn } from './premises.js'
 
 // A call such as `update` takes several steps within one deadline. Each step is a call whose deadline is the remaining
 // time.
@@ -57,3 +57,7 @@ export function limitsIn(options: StepOptions = {}): StepOptions {
     [PREMISES]: premisesOf(options),
   }
 }
+
+/** Returns a write's options, with the premises of the leases in its other arguments. */
+export const limitsOn = (options: CallOptions | undefined, premises: Premises): CallOptions | undefined =>
+  premises === undefined ? options : restingOn(limitsIn(options ?? {}), premises)

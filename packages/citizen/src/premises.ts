@@ -14,7 +14,7 @@ export interface Eras {
   readonly parliament: Era
   /**
    * Ends at a switch to a newly founded parliament, which gives out the same numbers again. It outlasts a restore, after
-   * which a version or a lease id means the same as before, or nothing.
+   * which a version or a lease id means the same as before, or nothing, unless the backup is from another founding.
    */
   readonly lineage: Era
 }

@@ -1,17 +1,20 @@
-import { utf8 } from '@paxon/wire'
-import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.js'
+import { lockQuestion } from '@paxon/law'
+import { type CitizenRequest, encodeRollAnswer, utf8 } from '@paxon/wire'
+import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
-import type { Citizen } from '../src/index.js'
+import { Citizen, type Lease } from '../src/index.js'
 import { settleable } from '../src/signals.js'
 
 const OTHER = 'f'.repeat(32)
 const ttlMs = 60_000
 const LOST = { code: 'LEASE_ENDED', outcome: 'none' }
+const REPLACED = { code: 'WRONG_PARLIAMENT', outcome: 'none' }
+const GONE = { code: 'STATE_GONE', outcome: 'none' }
 
 /** Ada follows restores. Bob knows only `next`, the parliament that `replace` puts in the place of hers. */
-function setUp() {
+function setUp(script = serving) {
   const world = new World(1)
-  const priest = (name: string, of: FakeParliament) => new FakePriest(world, name, of, { script: serving })
+  const priest = (name: string, of: FakeParliament) => new FakePriest(world, name, of, { script })
   const [old, next] = [new FakeParliament(undefined, 4), new FakeParliament(OTHER, 4)]
   let alpha = priest('alpha', old)
   const ada = world.citizen({ at: alpha.url, followRestore: true })
@@ -24,6 +27,7 @@ function setUp() {
     await stop()
     alpha = priest('alpha', next)
     await world.until(ada.get('any'))
+    return alpha
   }
   /** Does the same in both parliaments, so that they give out the same numbers. */
   const inBoth = <T>(act: (citizen: Citizen, name: string) => Promise<T>) =>
@@ -135,33 +139,147 @@ describe('after a restore', () => {
   })
 })
 
-test('the commands of a law are checked again, since one that the new law lacks would halt the priests', async () => {
-  const world = new World(1)
-  const priest = (id: string, command: readonly string[]) => {
-    const alpha = new FakePriest(world, 'alpha', new FakeParliament(id))
-    alpha.script = (request) => {
-      const reply = alpha.answer(request)
-      const told =
-        request.type === 'inquiry' ? { command, question: [], hasTerms: true } : { result: 'done', wrote: '' }
-      return reply?.type === 'answer' && request.type !== 'session'
-        ? { ...reply, body: utf8(JSON.stringify(told)) }
-        : reply
+describe('the commands of a law', () => {
+  /** A citizen that has used both commands of its law, and whose priest has then stopped. */
+  async function inOutage() {
+    const world = new World(1)
+    const priest = (id: string, command: readonly string[]) => {
+      const alpha = new FakePriest(world, 'alpha', new FakeParliament(id))
+      alpha.script = (request) => {
+        const reply = alpha.answer(request)
+        const told =
+          request.type === 'inquiry' ? { command, question: [], hasTerms: true } : { result: 'done', wrote: '' }
+        return reply?.type === 'answer' && request.type !== 'session'
+          ? { ...reply, body: utf8(JSON.stringify(told)) }
+          : reply
+      }
+      return alpha
     }
-    return alpha
+    const old = priest('a'.repeat(32), ['deposit', 'gift'])
+    type Commands = Record<'deposit' | 'gift', () => string>
+    const { commands } = world
+      .citizen({ at: old.url, followRestore: true })
+      .law<{ commands: Commands; questions: Record<never, never> }>()
+    await world.until(Promise.all([commands.deposit(), commands.gift()]))
+    old.kill()
+    await world.pass(10)
+    return { world, commands, replaceWith: (...names: string[]) => priest(OTHER, names) }
   }
-  const old = priest('a'.repeat(32), ['deposit', 'gift'])
-  type Commands = Record<'deposit' | 'gift', () => string>
-  const { commands } = world
-    .citizen({ at: old.url, followRestore: true })
-    .law<{ commands: Commands; questions: Record<never, never> }>()
-  await world.until(Promise.all([commands.deposit(), commands.gift()]))
-  old.kill()
-  await world.pass(10)
-  const [deposit, gift] = [commands.deposit(), commands.gift()]
-  const next = priest(OTHER, ['deposit'])
-  expect(await failure(world, gift)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
-  expect(await world.until(deposit)).toBe('done')
-  expect(next.asked('petition')).toHaveLength(1)
+
+  test('are checked again, since one that the new law lacks would halt the priests', async () => {
+    const { world, commands, replaceWith } = await inOutage()
+    const [deposit, gift] = [commands.deposit(), commands.gift()]
+    const next = replaceWith('deposit')
+    expect(await failure(world, gift)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+    expect(await world.until(deposit)).toBe('done')
+    expect(next.asked('petition')).toHaveLength(1)
+  })
+
+  test('keep their order across the switch', async () => {
+    const { world, commands, replaceWith } = await inOutage()
+    const deposit = commands.deposit()
+    const next = replaceWith('deposit', 'gift')
+    while (next.asked('hello').length < 2) await world.pass(1)
+    await world.until(Promise.all([deposit, commands.gift()]))
+    expect(next.parliament.executed.join()).toMatch(/deposit.*gift/)
+  })
+})
+
+describe('a call stops at the switch if the former parliament has answered one of its steps:', () => {
+  /** Sets up a former parliament that refuses some requests for now, so that they are still open at the switch. */
+  const refusing = (isRefused: (request: CitizenRequest) => boolean, script: Script = serving) =>
+    setUp((request, priest, connection) =>
+      'left' in request && priest.parliament.id !== OTHER && isRefused(request)
+        ? errorReply(request.id, 'NO_PRESIDENT')
+        : script(request, priest, connection),
+    )
+  const has = (text: string) => (request: CitizenRequest) =>
+    request.type === 'petition' && Buffer.from(request.body).includes(text)
+
+  /** Serves the roll, the accounts and backups too. */
+  const governing: Script = (request, priest, connection) => {
+    const { name, parliament } = priest
+    const answer = (id: number, body: Uint8Array) =>
+      ({ type: 'answer', id, parliament: parliament.id, decree: parliament.number, by: name, body }) as const
+    const roll = { seats: [{ name, incarnation: 1, since: 0 }], wanted: [name], changedAt: 0, isSettled: true }
+    const terms = { read: [], write: ['shop/'], rate: null, bandwidth: null, salts: ['0'.repeat(64)] }
+    switch (request.type) {
+      case 'roll':
+      case 'want':
+        return answer(request.id, encodeRollAnswer({ ...roll, former: [], learners: [], unready: [] }))
+      case 'accounts':
+        return answer(request.id, utf8(JSON.stringify([[['shop', 1, [1], terms]], 1, 0])))
+      case 'save':
+      case 'saved':
+        return answer(request.id, utf8(parliament.id))
+      case 'status': {
+        const reply = priest.answer(request)
+        return reply?.type === 'status' ? { ...reply, status: { ...reply.status, level: 4, latestLevel: 4 } } : null
+      }
+      default:
+        return serving(request, priest, connection)
+    }
+  }
+
+  test('putAll, which must not report keys as written that the new parliament lacks', async () => {
+    const { world, ada, replace, valueAt } = refusing(has('second'))
+    const writing = failure(world, ada.putAll(Object.entries({ first: 'v', second: 'v' })))
+    await world.pass(100)
+    await replace()
+    expect(await writing).toEqual({ ...REPLACED, outcome: 'unknown' })
+    expect(await valueAt('second')).toBe(null)
+  })
+
+  test("freeLock, which would free another client's lock", async () => {
+    const { world, ada, replace, inBoth, isHeld } = refusing(has('"free"'))
+    const [{ token }] = await inBoth((citizen) => citizen.acquire('job'))
+    const freeing = ada.freeLock('job', { token }).catch((error) => error)
+    await world.pass(100)
+    await replace()
+    expect(await world.until(freeing)).toMatchObject(REPLACED)
+    expect(await isHeld('job')).toBe(true)
+  })
+
+  test('listLocks', async () => {
+    const { world, ada, replace, inBoth } = setUp()
+    const names = Array.from({ length: 1_100 }, (_, n) => `${n}`.padEnd(1_000, '.'))
+    await inBoth((citizen, value) => Promise.all(names.map((name) => citizen.acquire(name, { value }))))
+    const locks = ada.listLocks()
+    await world.until(locks.next())
+    await replace()
+    const readOn = async () => {
+      for await (const { holders } of locks) expect(holders[0]?.value).toBe('old')
+    }
+    expect(await failure(world, readOn())).toEqual(GONE)
+  })
+
+  test('a backup, which would join the chunks of two states', async () => {
+    const { world, ada, replace } = setUp(governing)
+    const chunks = ada.backup()
+    await world.until(chunks.next())
+    await replace()
+    expect(await failure(world, chunks.next())).toEqual(REPLACED)
+  })
+
+  test('a change of the roll, which would name the former members', async () => {
+    const { world, ada, replace } = refusing(({ type }) => type === 'want', governing)
+    const changing = ada.changeRoll({ add: ['delta'] }).catch((error) => error)
+    await world.pass(100)
+    const alpha = await replace()
+    expect(await world.until(changing)).toMatchObject(REPLACED)
+    expect(alpha.asked('want')).toEqual([])
+  })
+
+  test('a change of an account', async () => {
+    const { world, ada, replace } = refusing((request) => 'change' in request, governing)
+    const limits = Citizen.accountLimits(ada)
+    const [shop] = await world.until(limits.read())
+    const changing = shop && limits.replace(shop, { rate: 10, bandwidth: null }).catch((error) => error)
+    await world.pass(100)
+    const alpha = await replace()
+    expect(await world.until(Promise.resolve(changing))).toMatchObject(REPLACED)
+    expect(alpha.asked('accounts')).toEqual([])
+  })
 })
 
 describe('after a new founding, where equal numbers mean other things,', () => {
@@ -207,6 +325,72 @@ describe('after a new founding, where equal numbers mean other things,', () => {
     expect(await world.until(his.end())).toBe(true)
   })
 
+  test.each<[string, (citizen: Citizen, lease: Lease) => Promise<unknown>]>([
+    ['beside the value of cas', (citizen, lease) => citizen.cas('k', { ifAbsent: true, to: 'v', lease })],
+    ['in a put of atomically', (citizen, lease) => citizen.atomically((tx) => tx.put('k', 'v', { lease }))],
+    ['as the options of such a put', (citizen, lease) => citizen.atomically((tx) => tx.put('k', 'v', lease))],
+    ['in an update', (citizen, lease) => citizen.update('k', () => 'v', { lease })],
+    [
+      'in an else step',
+      (citizen, lease) =>
+        citizen.transact({ if: [{ key: 'k', is: '' }], then: [], else: [{ put: 'k', value: 'v', lease }] }),
+    ],
+  ])("a lease that is given %s binds no key to another client's", async (_, write) => {
+    const { world, ada, replace, inBoth } = setUp()
+    const [hers] = await inBoth((citizen) => citizen.lease())
+    await replace()
+    expect(await failure(world, write(ada, hers))).toEqual(LOST)
+  })
+
+  test("a registration takes a new lease, and leaves another client's alone", async () => {
+    const { world, ada, bob, replace, valueAt } = setUp()
+    const registering = ada.register('node', 'hers', { onError: () => {} })
+    const [registration, his] = await world.until(Promise.all([registering, bob.lease()]))
+    expect((await world.until(ada.get('node'))).lease).toBe(his.id)
+    await replace()
+    await world.pass(5_000)
+    expect(await valueAt('node')).toBe('hers')
+    await world.until(registration.end())
+    expect([await valueAt('node'), await world.until(his.end())]).toEqual([null, true])
+  })
+
+  test('a displaced registration does not take a key with its former numbers for its own', async () => {
+    const { world, ada, replace, inBoth, valueAt } = setUp()
+    const [hers] = await inBoth((citizen, name) => citizen.register('node', name, { onError: () => {} }))
+    await world.until(ada.put('node', 'of a newer instance'))
+    // A `set` makes the registration read the key.
+    void hers.set('displaced')
+    await world.pass(100)
+    await replace()
+    await world.pass(5_000)
+    expect(await valueAt('node')).toBe('new')
+  })
+
+  test('leaders shows the leader who has the numbers of a former term of this client', async () => {
+    const { world, ada, replace, inBoth } = setUp((request, priest, connection) => {
+      if (request.type !== 'watch' || !('lock' in request.topic)) return serving(request, priest, connection)
+      const body = priest.parliament.inquire(lockQuestion(request.topic.lock))
+      return { type: 'state', id: request.id, decree: priest.parliament.number, body }
+    })
+    await inBoth((citizen, value) => citizen.acquire('chief', { value }))
+    const shown: unknown[] = []
+    void (async () => {
+      for await (const leader of ada.leaders('chief')) shown.push(leader?.value)
+    })()
+    await world.pass(100)
+    await replace()
+    await world.pass(5_000)
+    expect(shown).toEqual(['old', undefined, 'new'])
+  })
+
+  test('a page of typed keys does not go on either, although `json` is called anew', async () => {
+    const { world, ada, replace, inBoth } = setUp()
+    await inBoth((citizen, name) => citizen.json('j/').putAll(Object.entries({ a: name, b: name })))
+    const { next } = await world.until(ada.json('j/').page({}, { limit: 1 }))
+    await replace()
+    expect(await failure(world, ada.json('j/').page({}, { after: next ?? '' }))).toEqual(GONE)
+  })
+
   test("a lock neither fences a write with another client's token, nor frees that client's lock", async () => {
     const { world, ada, replace, inBoth, isHeld } = setUp()
     const [hers, his] = await inBoth((citizen) => citizen.acquire('job'))
@@ -226,14 +410,13 @@ describe('after a new founding, where equal numbers mean other things,', () => {
     const entries = ada.list({})
     await world.until(entries.next())
     await replace()
-    const gone = { code: 'STATE_GONE', outcome: 'none' }
-    expect(await failure(world, ada.page({}, { after: next ?? '' }))).toEqual(gone)
+    expect(await failure(world, ada.page({}, { after: next ?? '' }))).toEqual(GONE)
     const again = await world.until(ada.page({}, { limit: 1 }))
     expect(again.next).toBe(next)
     await world.until(ada.page({}, { limit: 1, after: next ?? '' }))
     const readOn = async () => {
       for await (const { value } of entries) expect(value.slice(0, 3)).toBe('old')
     }
-    expect(await failure(world, readOn())).toEqual(gone)
+    expect(await failure(world, readOn())).toEqual(GONE)
   })
 })

@@ -5,7 +5,7 @@ import type { Touch } from '../connection/touch.js'
 import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX, UNCHAINED_MS } from '../defaults-and-limits.js'
 import { refuseFence } from '../keys/fence.js'
-import type { ListInquiry } from '../keys/list.js'
+import { Cursors, type ListInquiry } from '../keys/list.js'
 import { noteWrite } from '../keys/plain-reads.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
@@ -29,6 +29,7 @@ export class Caller implements LawCalls {
   readonly #environment: Environment
   readonly clock: Clock
   readonly pending: PendingCalls
+  readonly cursors = new Cursors()
   readonly #defaultLimits: CallLimits
   readonly #backups = new Set<PendingCalls>()
 

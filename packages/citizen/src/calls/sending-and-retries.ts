@@ -268,13 +268,17 @@ export class PendingCalls implements LinkOwner {
 
   /**
    * Switches to another parliament, as after a restore. Writes that were already sent fail instead of being retried:
-   * the backup may include their effect, and a retry would then apply them twice.
+   * the backup may include their effect, and a retry would then apply them twice. Calls that rest on the former parliament
+   * fail now too, so that those which begin again stay ahead of the program's later calls.
    */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null
-    for (const call of this.#byId.values())
-      if (call.petitionId === null && call.outcome === 'none') call.forgetSeen()
-      else this.#fail(call, new ParliamentError(code, message, call.outcome))
+    for (const call of this.#byId.values()) {
+      const isUnsent = call.petitionId === null && call.outcome === 'none'
+      const error = isUnsent ? call.outdated : new ParliamentError(code, message, call.outcome)
+      if (error === null) call.forgetSeen()
+      else this.#fail(call, error)
+    }
     this.#sendSoon()
   }
 

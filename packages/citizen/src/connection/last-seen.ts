@@ -3,7 +3,8 @@ import type { Eras } from '../premises.js'
 
 /**
  * A restored parliament numbers its decrees from the Unix time in seconds times 2²¹, which has been above this since
- * 1987. A founded one begins at 1, and never gets this far.
+ * 1987. A founded one begins at 1, and never gets this far. Nothing tells which founding a backup stems from, so we
+ * assume that a restored parliament continues the former one. The manual states that limit.
  */
 const RESTORED_FROM = 2 ** 50
 

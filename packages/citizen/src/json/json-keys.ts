@@ -11,8 +11,8 @@ import {
   type Entry,
   type KeyEntry,
   type KeyRange,
-  type ListInquiry,
   type ListOptions,
+  type ListReader,
   list,
   type Page,
   type PageOptions,
@@ -260,15 +260,14 @@ export class JsonKeys<Input, Output = Input> {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
-    const reader = { list: this.#list, clock: this.#parts.clock, prefix: this.#prefix }
-    return this.#entries(yieldingItems(reader.clock, list(reader, this.#range(what), options)))
+    return this.#entries(yieldingItems(this.#parts.clock, list(this.#lists, this.#range(what), options)))
   }
 
   /** Reads one page of what `list` yields. */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>>
   async page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>> {
-    const read = await page(this.#list, this.#range(what), options)
+    const read = await page(this.#lists, this.#range(what), options)
     return { ...read, entries: await this.#reader.entries(read.entries) }
   }
 
@@ -298,7 +297,15 @@ export class JsonKeys<Input, Output = Input> {
     return yielding(this.#parts.clock, waitFor(open, condition, options))
   }
 
-  readonly #list: ListInquiry = (...call) => this.#parts.end.admit(() => this.#parts.calls.list(...call))
+  get #lists(): ListReader {
+    const { calls, clock, end } = this.#parts
+    return {
+      list: (...call) => end.admit(() => calls.list(...call)),
+      cursors: calls.cursors,
+      clock,
+      prefix: this.#prefix,
+    }
+  }
 
   #whole(key: string, name = 'key'): string {
     checkText(name, key, true)

@@ -89,31 +89,37 @@ function checkListOptions(call: string, options: PageOptions, names: OptionNames
 }
 
 /** Checks the arguments and reads one page. Errors reject the promise. */
-export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
+export async function page(
+  { list: ask, cursors }: ListReader,
+  what: KeyRange,
+  options: PageOptions = {},
+): Promise<Page> {
   checkRange(what)
   checkListOptions('page', options, OF_PAGE)
-  const premise = premiseOfCursor(ask, options)
+  const premise = cursors.premiseOf(options)
   const found = await readPage(ask, what, restingOn(options, [premise]))
-  if (found.next !== null) rememberCursor(ask, found.next, premise)
+  if (found.next !== null) cursors.add(found.next, premise)
   return found
 }
 
-/**
- * The premises of the latest cursors that `page` has returned, for each citizen. A cursor cannot name its parliament,
- * since clients of earlier releases must be able to read it.
- */
-const cursors = new WeakMap<ListInquiry, Map<string, Premise>>()
 const CURSORS_MAX = 256
 
-const premiseOfCursor = (ask: ListInquiry, { after = '' }: PageOptions): Premise =>
-  cursors.get(ask)?.get(after) ?? new Premise('STATE_GONE')
+/**
+ * The premises of the latest cursors that `page` has returned to a citizen. A cursor cannot name its parliament, since
+ * clients of earlier releases must be able to read it.
+ */
+export class Cursors {
+  readonly #known = new Map<string, Premise>()
 
-function rememberCursor(ask: ListInquiry, next: string, premise: Premise): void {
-  const known = cursors.get(ask) ?? new Map<string, Premise>()
-  known.delete(next)
-  cursors.set(ask, known.set(next, premise))
-  const [oldest = ''] = known.keys()
-  if (known.size > CURSORS_MAX) known.delete(oldest)
+  premiseOf({ after = '' }: PageOptions): Premise {
+    return this.#known.get(after) ?? new Premise('STATE_GONE')
+  }
+
+  add(next: string, premise: Premise): void {
+    this.#known.delete(next)
+    const [oldest = ''] = this.#known.set(next, premise).keys()
+    if (this.#known.size > CURSORS_MAX) this.#known.delete(oldest)
+  }
 }
 
 /** Reads one page without checking the arguments. @param room the maximum bytes of a later page */
@@ -179,6 +185,7 @@ function placeFrom(next: unknown): StateCopy & { readonly key: string } {
 
 export interface ListReader {
   readonly list: ListInquiry
+  readonly cursors: Cursors
   readonly clock: Clock
   /** For a typed list (`JsonKeys`): the prefix that is stripped from the keys that the program sees. */
   readonly prefix?: string
@@ -225,5 +232,5 @@ async function* listEntries(
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)
-  return listEntries(reader, what, restingOn(options, [premiseOfCursor(reader.list, options)]))
+  return listEntries(reader, what, restingOn(options, [reader.cursors.premiseOf(options)]))
 }

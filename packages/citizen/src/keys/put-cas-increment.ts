@@ -1,6 +1,8 @@
 import type { CasCondition, IncrementResult } from '@paxon/law'
 import { badRequest, checkOptions } from '@paxon/wire'
 import { checkText, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
+import { limitsOn } from '../deadline.js'
+import { premisesOf } from '../premises.js'
 import type { WriteOptions } from './fence.js'
 import type { Put } from './results.js'
 import { type Has, passWrite, tryWrite } from './write.js'
@@ -79,7 +81,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   const written = await tryWrite(
     calls,
     { key, value: { kind: 'put', text: change.to }, lifetime, condition, fence },
-    options,
+    limitsOn(options, premisesOf(change)),
   )
   const { decree } = written
   return written.ok ? { decree, ok: true, value: change.to, version: decree } : { decree, ok: false, ...written.found }

@@ -11,9 +11,9 @@ import {
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
-import { limitsIn } from '../deadline.js'
+import { limitsOn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { joined, type Premises, premisesOf, restingOn } from '../premises.js'
+import { joined, type Premises, premisesOf } from '../premises.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
 import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
@@ -168,7 +168,7 @@ function withLeasesOf(
   let premises: Premises
   for (const steps of [given?.then, given?.else])
     if (Array.isArray(steps)) for (const step of steps) premises = joined(premises, premisesOf(step))
-  return premises === undefined ? options : restingOn(limitsIn(options ?? {}), premises)
+  return limitsOn(options, premises)
 }
 
 /**

@@ -152,7 +152,7 @@ export function optionsMeant<Options extends GivenOptions>(call: WriteCall, give
   if (refusesLease) throw badRequest(`${call} cannot bind keys to a lease: use ${instead?.replace('?', 'lease')}.`)
   const { names } = rulesOf(call, false)
   const others = Object.entries(given).filter(([name]) => Object.hasOwn(names, name) || name === 'lock')
-  return { lease: given.id, ...Object.fromEntries(others) } as Options
+  return Object.fromEntries([['lease', given], ...others]) as Options
 }
 
 /** Checks the option names and the lock. @throws ParliamentError BAD_REQUEST */
