@@ -432,7 +432,7 @@ export class Member implements LoopListener, MemberFacts {
     this.ownLaw?.confirmations.forget()
     this.requestTable.verdictChanged()
     this.store?.watches.verdictChanged()
-    if (this.store && !this.lawKeeper.verdict.mayRead) this.options.onWrongEvents(this.store.history.agreedTo)
+    if (this.store && this.lawKeeper.verdict.isSuspect) this.options.onWrongEvents(this.store.history.agreedTo)
   }
 
   /**

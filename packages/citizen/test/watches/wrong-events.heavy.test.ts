@@ -57,3 +57,38 @@ test('a history that may have had wrong changes does not go on at another priest
   expect(await failure(island, readRest())).toEqual(said('STATE_GONE', 'none'))
   reader.close()
 })
+
+class Subclass extends KeyValueLaw {}
+
+test.each(['a pause', 'the checksum of a restarted peer'])(
+  'a watch skips no change because its priest has learnt of %s before the decrees',
+  async (news) => {
+    const island = new Island('alpha', 'beta', 'gamma')
+    const done = <T>(call: Promise<T>) => settled(island, call)
+    const [beta, gamma] = [island.host('beta'), island.host('gamma')]
+    island.god()
+    for (const name of island.names) void island.host(name).start({ law: new Subclass() })
+    const [writer, reader] = [citizenOf(island, ['alpha']), citizenOf(island, ['gamma', 'alpha', 'beta'])]
+    await island.until(() => island.names.every((name) => island.host(name).get('/ready')?.status === 200))
+    await done(writer.preside('alpha'))
+    await island.pass(1_000)
+    const watched: unknown[] = []
+    void (async () => {
+      for await (const event of reader.watch({ key: 'count' }))
+        if (event.kind !== 'seen') watched.push(event.kind === 'state' ? 'state' : event.changes[0]?.value)
+    })()
+    await island.until(() => watched.length > 0)
+    island.delayMs = (from, to) => (from === 'alpha' && to === 'gamma' ? 700 : 0)
+    for (const count of ['1', '2', '3']) await done(writer.put('count', count))
+    if (news === 'a pause') void writer.pauseLaw()
+    else {
+      await island.pass(300)
+      beta.kill()
+      void beta.start({ law: new Subclass() })
+    }
+    await island.until(() => gamma.status.law?.state === 'rebuilding')
+    await island.pass(8_000)
+    expect(watched).toEqual(['state', '1', '2', '3'])
+    reader.close()
+  },
+)

@@ -68,7 +68,7 @@ export class AgreedPast implements LawGuard {
     // live, not in a replay, is still the old code.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
-      return { kind: 'needs a snapshot', why }
+      return { kind: 'needs a snapshot', why, onlyLags: !isStuck && executor.number < boundary }
     }
     if (ofRevision !== null) return ofRevision
     if (missed !== null) {

@@ -5,7 +5,9 @@ import type { BindingDigest, Decree } from '@paxon/synod'
 export type Halt =
   | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
   | { readonly kind: 'throws'; readonly why: string; readonly error: Error }
-  | { readonly kind: 'lacks a command' | 'other revision' | 'needs a snapshot'; readonly why: string }
+  | { readonly kind: 'lacks a command' | 'other revision'; readonly why: string }
+  /** `onlyLags`: the law has not reached the change of its code yet, and has shown no fault. */
+  | { readonly kind: 'needs a snapshot'; readonly why: string; readonly onlyLags?: boolean }
 
 /**
  * Applies decrees to the law and decides when it must halt. Every decree goes through it: at startup, in a rebuild, and

@@ -80,6 +80,11 @@ export interface Verdict {
   readonly maySave: boolean
   /** Whether an operator must intervene. The priest then does not even forward requests to the president. */
   readonly hasFailed: boolean
+  /**
+   * Whether watch events that were already sent may have been wrong. A law that only lags behind the checksum or the
+   * pause that a peer has reported cannot be read either, but nothing speaks against its events.
+   */
+  readonly isSuspect: boolean
   readonly halt: Halt | null
   /** The condition in status replies, limited to the values that released clients understand. */
   readonly status: LawState
@@ -94,6 +99,8 @@ export function verdictOn(facts: LawFacts): Verdict {
   const { action, status } = CASES[why]
   const mayRead = action === 'answer' || action === 'hold'
   const isReady = mayRead && why !== 'disputed'
+  const { halt } = facts
+  const isAtFault = halt !== null && !(halt.kind === 'needs a snapshot' && halt.onlyLags)
   return {
     action,
     why,
@@ -110,9 +117,10 @@ export function verdictOn(facts: LawFacts): Verdict {
     // vote may break the tie.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
     isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
-    maySave: facts.isChecked && facts.halt === null,
+    maySave: facts.isChecked && halt === null,
     hasFailed: action === 'refuse' && why !== 'in doubt',
-    halt: facts.halt,
+    isSuspect: isAtFault || facts.isRebuilding || facts.isNotDeterministic || facts.isInDoubt,
+    halt,
     status,
   }
 }

@@ -350,7 +350,7 @@ export class Watches {
   }
 
   /**
-   * Called when the law becomes readable or unreadable. In the second case, the events sent since the last
+   * Called when the law becomes readable or unreadable. If it is suspect, the events sent since the last
    * majority-agreed snapshot may have been wrong. Citizens are told at once, since they may leave this priest.
    * - If the law is being rebuilt, watches that got that far and are still here get the full state afterwards.
    * - If the law will not recover, all watches fail, and citizens must use another priest.
@@ -359,7 +359,14 @@ export class Watches {
     this.copies.clear()
     const refusal = this.refusalForState()
     if (refusal === null) return this.options.scheduler.wake()
-    const { agreedTo } = this.options.history
+    const { keeper, history } = this.options
+    if (!keeper.verdict.isSuspect) {
+      // Hold further changes back until the law may be read again.
+      for (const watch of this.all())
+        if (!this.waiting.has(watch) && !this.catchUp.readers.has(watch)) this.fallBehind(watch, keeper.number)
+      return
+    }
+    const { agreedTo } = history
     const isRight = (watch: Watch) =>
       this.waiting.has(watch) || (this.catchUp.readers.has(watch) && watch.after !== null && watch.after <= agreedTo)
     for (const [watcher, own] of this.byWatcher) {
@@ -367,7 +374,7 @@ export class Watches {
       if (wrong.length > 0 && watcher.version >= CHANGES_VERSION)
         watcher.push({ type: 'seen', decree: 0, behind: [...own.keys()], wrong })
     }
-    if (this.options.keeper.verdict.action !== 'wait') return this.endAll(refusal)
+    if (keeper.verdict.action !== 'wait') return this.endAll(refusal)
     this.catchUp.reset()
     for (const watch of this.all())
       if (!this.waiting.has(watch)) this.fallBehind(watch, isRight(watch) ? watch.after : null)

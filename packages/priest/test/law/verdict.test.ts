@@ -8,6 +8,7 @@ const FACTS: Record<string, Partial<LawFacts>> = {
   rebuild: { isRebuilding: true },
   unchecked: { isChecked: false },
   boundary: { halt: { kind: 'needs a snapshot', why: '' } },
+  lag: { halt: { kind: 'needs a snapshot', why: '', onlyLags: true } },
   halt: { halt: { kind: 'lacks a command', why: '' } },
   random: { isNotDeterministic: true },
   doubt: { isInDoubt: true },
@@ -21,19 +22,21 @@ migrated         | hold   | unconfirmed            | good              | holdsWr
 dispute          | hold   | disputed               | good              | holdsWrites mayRead isDisputedSeat maySave
 dispute unproven | hold   | disputed               | good              | holdsWrites mayRead isDisputedSeat maySave
 dispute learner  | hold   | disputed               | good              | holdsWrites mayRead mayPreside maySave
-rebuild          | wait   | rebuilding             | rebuilding        | maySave
-rebuild learner  | wait   | rebuilding             | rebuilding        | maySave
-rebuild unproven | wait   | rebuilding             | rebuilding        | holdsWrites maySave
-rebuild migrated | wait   | rebuilding             | rebuilding        | holdsWrites maySave
+rebuild          | wait   | rebuilding             | rebuilding        | maySave isSuspect
+rebuild learner  | wait   | rebuilding             | rebuilding        | maySave isSuspect
+rebuild unproven | wait   | rebuilding             | rebuilding        | holdsWrites maySave isSuspect
+rebuild migrated | wait   | rebuilding             | rebuilding        | holdsWrites maySave isSuspect
 unchecked        | wait   | rebuilding             | rebuilding        | holdsWrites
-boundary         | wait   | waiting for a snapshot | rebuilding        |
-boundary random  | wait   | waiting for a snapshot | rebuilding        |
-halt             | refuse | halted                 | not deterministic | hasFailed
-halt unchecked   | refuse | halted                 | not deterministic | hasFailed
-random dispute   | refuse | not deterministic      | not deterministic | maySave hasFailed
-random rebuild   | refuse | not deterministic      | not deterministic | maySave hasFailed
-doubt            | refuse | in doubt               | in doubt          | maySave
-doubt random     | refuse | in doubt               | in doubt          | maySave`
+boundary         | wait   | waiting for a snapshot | rebuilding        | isSuspect
+boundary random  | wait   | waiting for a snapshot | rebuilding        | isSuspect
+lag              | wait   | waiting for a snapshot | rebuilding        |
+lag rebuild      | wait   | waiting for a snapshot | rebuilding        | isSuspect
+halt             | refuse | halted                 | not deterministic | hasFailed isSuspect
+halt unchecked   | refuse | halted                 | not deterministic | hasFailed isSuspect
+random dispute   | refuse | not deterministic      | not deterministic | maySave hasFailed isSuspect
+random rebuild   | refuse | not deterministic      | not deterministic | maySave hasFailed isSuspect
+doubt            | refuse | in doubt               | in doubt          | maySave isSuspect
+doubt random     | refuse | in doubt               | in doubt          | maySave isSuspect`
 
 test.each(TABLE.split('\n').slice(2))('%s', (row) => {
   const [facts = '', ...expected] = row.split('|').map((cell) => cell.trim())
