@@ -427,4 +427,32 @@ export const PAST_FAULTS = [
     edit: ['packages/priest/src/requests/clients.ts', 'lease - store.applied <= LEASES_AHEAD_MAX', 'true'],
     test: ['packages/priest/test/requests/clients.test.ts', 'do not hide the holder'],
   },
+  // A program that embedded its priest did not fence a write of unknown outcome.
+  {
+    name: 'unfenced-embedded',
+    fix: '35ae4e91',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/parts.ts', 'RELAYED in given', 'RELAYED in given || at !== given.at'],
+    test: ['packages/citizen/test/calls/fence.test.ts', 'embeds its priest fences like any other'],
+  },
+  // After a new founding, `cas` bound its key to another client's lease with the same number.
+  {
+    name: 'foreign-lease-in-cas',
+    fix: '19f05046',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/keys/put-cas-increment.ts', 'limitsOn(options, premisesOf(change))', 'options'],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'binds no key to another'],
+  },
+  // After a new founding, a page of typed keys went on in a view of the other parliament.
+  {
+    name: 'foreign-typed-page',
+    fix: '19f05046',
+    harm: 'wrong answer',
+    edit: [
+      'packages/citizen/src/json/json-keys.ts',
+      'cursors: calls.cursors',
+      'cursors: new calls.cursors.constructor()',
+    ],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'a page of typed keys does not go on'],
+  },
 ]
