@@ -2,7 +2,7 @@ import { lockQuestion } from '@paxon/law'
 import { type CitizenRequest, encodeRollAnswer, utf8 } from '@paxon/wire'
 import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
-import { Citizen, type Lease } from '../src/index.js'
+import { Citizen, type Lease, type WriteOptions } from '../src/index.js'
 import { settleable } from '../src/signals.js'
 
 const OTHER = 'f'.repeat(32)
@@ -47,7 +47,70 @@ function gate() {
   return { reached: arrival.promise, open: opening.resolve, wait }
 }
 
+const has = (text: string) => (request: CitizenRequest) =>
+  request.type === 'petition' && Buffer.from(request.body).includes(text)
+
+/** The former parliament carries out the petitions with `text`, unless `passes` is false, and never answers them. */
+const unanswering =
+  (text: string, passes: boolean): Script =>
+  (request, priest, connection) => {
+    if (priest.parliament.id === OTHER || !has(text)(request)) return serving(request, priest, connection)
+    if (passes) priest.answer(request)
+    return null
+  }
+
 describe('after a restore', () => {
+  test('an update whose write was in flight does not begin again, since the backup may have it', async () => {
+    const { world, old, next, ada, replace, valueAt } = setUp(unanswering('null+', true))
+    const updating = ada.update('k', (value) => `${value}+`).catch((error) => error)
+    await world.pass(100)
+    next.restore(old)
+    await replace()
+    expect(await world.until(updating)).toMatchObject({ ...REPLACED, outcome: 'unknown' })
+    expect(await valueAt('k')).toBe('null+')
+  })
+
+  test('the end of a lease that was in flight is repeated', async () => {
+    const { world, old, next, ada, replace, valueAt } = setUp(unanswering('"end"', false))
+    const lease = await world.until(ada.lease({ ttlMs }))
+    await world.until(ada.put('node', 'up', { lease }))
+    next.restore(old)
+    void lease[Symbol.asyncDispose]()
+    await world.pass(100)
+    await replace()
+    await world.pass(5_000)
+    expect(await valueAt('node')).toBe(null)
+  })
+
+  type Work = (lock: NonNullable<WriteOptions['lock']> | null) => Promise<void>
+  test.each<[string, (citizen: Citizen, work: Work) => Promise<unknown>]>([
+    ['several locks', (citizen, work) => citizen.lock(['a', 'b'], work)],
+    ['a web lock', (citizen, work) => citizen.locks.request('a', work)],
+    ['runOnce', (citizen, work) => citizen.runOnce('a', work)],
+  ])('a write under %s fails, although the backup has the lock', async (_, under) => {
+    const { world, old, next, ada, replace, valueAt } = setUp()
+    const { reached, open, wait } = gate()
+    const working = under(ada, async (lock) => {
+      await wait()
+      await ada.put('k', 'v', { lock: lock ?? undefined })
+    }).catch((error) => error)
+    await world.until(reached)
+    next.restore(old)
+    await replace()
+    open()
+    await world.until(working)
+    expect(await valueAt('k')).toBe(null)
+  })
+
+  test('a client that is disposed of frees its lost locks', async () => {
+    const { world, old, next, ada, replace, isHeld } = setUp()
+    await world.until(ada.acquire('job', { ttlMs }))
+    next.restore(old)
+    await replace()
+    await world.until(Promise.resolve(ada[Symbol.asyncDispose]()))
+    expect(await isHeld('job')).toBe(false)
+  })
+
   test('atomically does not combine the reads of two parliaments', async () => {
     const { world, old, next, ada, replace } = setUp()
     await world.until(ada.putAll(Object.entries({ a: '50', b: '50' })))
@@ -186,15 +249,19 @@ describe('the commands of a law', () => {
 })
 
 describe('a call stops at the switch if the former parliament has answered one of its steps:', () => {
-  /** Sets up a former parliament that refuses some requests for now, so that they are still open at the switch. */
-  const refusing = (isRefused: (request: CitizenRequest) => boolean, script: Script = serving) =>
-    setUp((request, priest, connection) =>
-      'left' in request && priest.parliament.id !== OTHER && isRefused(request)
-        ? errorReply(request.id, 'NO_PRESIDENT')
-        : script(request, priest, connection),
-    )
-  const has = (text: string) => (request: CitizenRequest) =>
-    request.type === 'petition' && Buffer.from(request.body).includes(text)
+  /**
+   * Sets up a former parliament that refuses some requests for now, so that they are unsent at the switch. A petition
+   * must lose its session for that, since one with a number fails at the switch anyway.
+   */
+  function refusing(isRefused: (request: CitizenRequest) => boolean, script: Script = serving) {
+    let hasRefused = false
+    return setUp((request, priest, connection) => {
+      const refuses = isRefused(request) || (hasRefused && request.type === 'session')
+      if (!refuses || !('left' in request) || priest.parliament.id === OTHER) return script(request, priest, connection)
+      hasRefused = true
+      return errorReply(request.id, request.type === 'petition' ? 'SESSION_ENDED' : 'NO_PRESIDENT')
+    })
+  }
 
   /** Serves the roll, the accounts and backups too. */
   const governing: Script = (request, priest, connection) => {
@@ -389,6 +456,30 @@ describe('after a new founding, where equal numbers mean other things,', () => {
     const { next } = await world.until(ada.json('j/').page({}, { limit: 1 }))
     await replace()
     expect(await failure(world, ada.json('j/').page({}, { after: next ?? '' }))).toEqual(GONE)
+  })
+
+  test("a request for a lock that has waited through the outage does not use another client's lease", async () => {
+    const { world, ada, bob, stop, replace, inBoth } = setUp()
+    await inBoth((citizen) => citizen.acquire('job'))
+    await stop()
+    const acquiring = ada.acquire('other')
+    await replace()
+    await world.until(acquiring)
+    const [his, hers] = await world.until(Promise.all([bob.lockStatus('job'), bob.lockStatus('other')]))
+    expect(hers.holders).toHaveLength(1)
+    expect(hers.holders[0]?.lease).not.toBe(his.holders[0]?.lease)
+  })
+
+  test("runOnce does not record its work under another client's token", async () => {
+    const { world, ada, bob, replace, valueAt } = setUp()
+    const [hers, his] = [gate(), gate()]
+    const running = ada.runOnce('job', hers.wait).catch((error) => error)
+    void bob.runOnce('job', his.wait)
+    await world.until(Promise.all([hers.reached, his.reached]))
+    await replace()
+    hers.open()
+    expect(await world.until(running)).toMatchObject({ code: 'LEASE_ENDED' })
+    expect(await valueAt('once/job')).toBe('not yet finished')
   })
 
   test("a lock neither fences a write with another client's token, nor frees that client's lock", async () => {

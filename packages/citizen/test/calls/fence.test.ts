@@ -1,4 +1,4 @@
-import { onePriest, type Petition } from '../../../../testing/citizen/fake-priest.js'
+import { errorReply, onePriest, type Petition } from '../../../../testing/citizen/fake-priest.js'
 import { failure } from '../../../../testing/citizen/world.js'
 import { Citizen, RELAYED } from '../../src/index.js'
 
@@ -38,6 +38,31 @@ test('a write of unknown outcome cannot undo a later one, although an older writ
   await world.until(later)
   deliver('uncertain')
   expect(await world.until(citizen.get('order'))).toMatchObject({ value: 'shipped' })
+})
+
+test.each([
+  ['first', 300],
+  ['last', 500],
+])('of two uncertain writes, the newer is fenced too if the older fails %s', async (_, deadlineMs) => {
+  const { world, citizen, deliver } = setUp()
+  const uncertain = [citizen.put('other', 'uncertain', { deadlineMs })]
+  citizen.put('older', 'v').catch(() => {})
+  uncertain.push(citizen.put('order', 'uncertain', { deadlineMs: 400 }))
+  await world.until(Promise.allSettled(uncertain))
+  world.after(200, () => deliver('older'))
+  await world.until(citizen.put('order', 'shipped'))
+  deliver('uncertain')
+  expect(await world.until(citizen.get('order'))).toMatchObject({ value: 'shipped' })
+})
+
+test('a write in a new session does not wait for the numbers of the former one', async () => {
+  const { world, alpha, citizen } = setUp()
+  expect(await failure(world, citizen.put('order', 'uncertain', { deadlineMs: 300 }))).toEqual(UNKNOWN)
+  alpha.script = (request) =>
+    request.type === 'petition' && alpha.asked('session').length === 1
+      ? errorReply(request.id, 'SESSION_ENDED')
+      : alpha.answer(request)
+  await world.until(citizen.put('order', 'shipped'), 10)
 })
 
 test('a write that waits in vain for the older one has certainly not passed', async () => {
