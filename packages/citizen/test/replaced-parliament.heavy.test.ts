@@ -1,5 +1,5 @@
 import { lockQuestion } from '@paxon/law'
-import { type CitizenRequest, encodeRollAnswer, utf8 } from '@paxon/wire'
+import { type CitizenRequest, encodeReplies, encodeRollAnswer, utf8 } from '@paxon/wire'
 import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { Citizen, type Lease, type WriteOptions } from '../src/index.js'
@@ -433,23 +433,6 @@ describe('after a new founding, where equal numbers mean other things,', () => {
     expect(await valueAt('node')).toBe('new')
   })
 
-  test('leaders shows the leader who has the numbers of a former term of this client', async () => {
-    const { world, ada, replace, inBoth } = setUp((request, priest, connection) => {
-      if (request.type !== 'watch' || !('lock' in request.topic)) return serving(request, priest, connection)
-      const body = priest.parliament.inquire(lockQuestion(request.topic.lock))
-      return { type: 'state', id: request.id, decree: priest.parliament.number, body }
-    })
-    await inBoth((citizen, value) => citizen.acquire('chief', { value }))
-    const shown: unknown[] = []
-    void (async () => {
-      for await (const leader of ada.leaders('chief')) shown.push(leader?.value)
-    })()
-    await world.pass(100)
-    await replace()
-    await world.pass(5_000)
-    expect(shown).toEqual(['old', undefined, 'new'])
-  })
-
   test('a page of typed keys does not go on either, although `json` is called anew', async () => {
     const { world, ada, replace, inBoth } = setUp()
     await inBoth((citizen, name) => citizen.json('j/').putAll(Object.entries({ a: name, b: name })))
@@ -510,4 +493,31 @@ describe('after a new founding, where equal numbers mean other things,', () => {
     }
     expect(await failure(world, readOn())).toEqual(GONE)
   })
+})
+
+test.each([
+  ['a restore', ['old', undefined]],
+  ['a new founding', ['old', undefined, 'new']],
+])("after %s, leaders tells this client's lost term from another's with the same numbers", async (how, expected) => {
+  // A priest serves a watch from its own state, so that is faster than an answer from a majority.
+  const { world, old, next, ada, replace, inBoth } = setUp((request, priest, connection) => {
+    if (request.type === 'watch' && 'lock' in request.topic) {
+      const body = priest.parliament.inquire(lockQuestion(request.topic.lock))
+      return { type: 'state', id: request.id, decree: priest.parliament.number, body }
+    }
+    const reply = serving(request, priest, connection)
+    if (reply?.type !== 'answer') return reply
+    world.after(20, () => connection.send(encodeReplies([reply])))
+    return null
+  })
+  await inBoth((citizen, value) => citizen.acquire('chief', { value }))
+  if (how === 'a restore') next.restore(old)
+  const shown: unknown[] = []
+  void (async () => {
+    for await (const leader of ada.leaders('chief')) shown.push(leader?.value)
+  })()
+  await world.pass(100)
+  await replace()
+  await world.pass(5_000)
+  expect(shown).toEqual(expected)
 })

@@ -6,7 +6,7 @@ import type { Eras } from '../premises.js'
  * 1987. A founded one begins at 1, and never gets this far. Nothing tells which founding a backup stems from, so we
  * assume that a restored parliament continues the former one. The manual states that limit.
  */
-const RESTORED_FROM = 2 ** 50
+export const RESTORED_FROM = 2 ** 50
 
 /**
  * Tracks the parliament's id and the highest decree number in any answer, so that reads never go back in time (section

@@ -1,6 +1,7 @@
+import { RESTORED_FROM } from '../connection/last-seen.js'
 import { limitsIn } from '../deadline.js'
 import { type CallOptions, checkCall } from '../options.js'
-import { PREMISES, type Premise } from '../premises.js'
+import type { Premise } from '../premises.js'
 import type { LockEvent, OpenWatches } from '../watches/watch.js'
 import type { Place } from './held-lock.js'
 import { checkLockName } from './lock-option-checks.js'
@@ -29,7 +30,7 @@ const ENDED_MAX = 10_000
  */
 export class Leaders {
   readonly #watches: Pick<OpenWatches, 'watchLock'>
-  /** This citizen's ended terms, each with its premise. After a new founding, the same numbers can name another term. */
+  /** This citizen's ended terms, each with the premise of its lock. */
   readonly #ended = new Map<string, Premise>()
   /** Callbacks that wake the loops waiting for an event. */
   readonly #wakers = new Set<() => void>()
@@ -41,7 +42,7 @@ export class Leaders {
   /** Records that this citizen lost or gave up a lock, since the watch may not report that. */
   ended({ name, lease, token }: Place): void {
     if (token === null) return
-    const [oldest = ''] = this.#ended.set(termOf(name, lease.id, token), lease[PREMISES][0]).keys()
+    const [oldest = ''] = this.#ended.set(termOf(name, lease.id, token), lease.lockPremises[0]).keys()
     if (this.#ended.size > ENDED_MAX) this.#ended.delete(oldest)
     for (const wake of this.#wakers) wake()
     this.#wakers.clear()
@@ -70,8 +71,11 @@ export class Leaders {
     for (let event = await events.next(); !event.done; ) {
       // `holders` is sorted by token.
       const [first] = event.value.holders
-      const hasEnded = () =>
-        first === undefined || this.#ended.get(termOf(name, first.lease, first.token))?.isVoid === false
+      const ended = () => first && this.#ended.get(termOf(name, first.lease, first.token))
+      // After a new founding, the numbers of our former term can name another. Only the event's own decree number tells
+      // that in time, since the event can arrive before any answer from a majority.
+      const namesake = ended()?.isVoid && event.value.decree < RESTORED_FROM ? ended() : undefined
+      const hasEnded = () => first === undefined || (ended() !== undefined && ended() !== namesake)
       const mark = event.value.unconfirmed && { unconfirmed: true as const }
       const leader = first === undefined || hasEnded() ? null : { value: first.value, token: first.token, ...mark }
       // Compare the value too, since a newly founded parliament can repeat a token.
