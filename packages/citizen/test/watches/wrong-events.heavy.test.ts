@@ -1,6 +1,13 @@
 import { KeyValueLaw } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+
+const memberOf = (host: Host) => Reflect.get(host.priest as object, 'member')
+
+async function readRest(items: AsyncIterator<unknown>): Promise<void> {
+  while (!(await items.next()).done);
+}
 
 /** A follower whose memory a test can damage, and a client that is connected to it and knows the other priests. */
 async function setUp() {
@@ -15,7 +22,7 @@ async function setUp() {
   await done(writer.put('epoch', '10'))
   const reader = citizenOf(island, [follower.name, ...island.names.filter((name) => name !== follower.name)])
   return {
-    ...{ island, done, writer, reader, follower },
+    ...{ island, done, writer, reader, follower, law },
     /** Makes the follower count from 50. Its ledger is read no more, so that the rebuild does not end. */
     async goWrong() {
       await island.pass(500)
@@ -51,10 +58,51 @@ test('a history that may have had wrong changes does not go on at another priest
   const changes = reader.history({ key: 'large' })[Symbol.asyncIterator]()
   await done(changes.next())
   await goWrong()
-  const readRest = async () => {
-    while (!(await changes.next()).done);
+  expect(await failure(island, readRest(changes))).toEqual(said('STATE_GONE', 'none'))
+  reader.close()
+})
+
+test('a watch is corrected also if the law of its priest fails without a rebuild', async () => {
+  const { island, done, writer, reader, follower, law } = await setUp()
+  const mirror = reader.mirror({ key: 'epoch' })
+  const mirrored: unknown[] = []
+  mirror.onChange(([change]) => mirrored.push(change?.value))
+  await done(mirror.ready)
+  await island.pass(500)
+  memberOf(follower).lawKeeper.wasRebuilt = true
+  Reflect.get(law, 'entries').get('epoch').value = '50'
+  await done(writer.increment('epoch'))
+  await island.pass(10_000)
+  expect([follower.status.law?.state, mirrored]).toEqual(['not deterministic', ['10', '51', '11']])
+  reader.close()
+})
+
+test('a past that may have had wrong keys does not go on at another priest', async () => {
+  const { island, done, writer, reader, goWrong } = await setUp()
+  for (let i = 0; i < 20; i++) await done(writer.put(`large/${i}`, 'x'.repeat(500_000)))
+  // Keys are paced by the reader only if they come from a snapshot.
+  await done(readRest(writer.backup()))
+  const { decree: before } = await done(writer.put('epoch', '10'))
+  const keys = reader.past({ prefix: 'large/' }, { before })[Symbol.asyncIterator]()
+  await done(keys.next())
+  await goWrong()
+  expect(await failure(island, readRest(keys))).toEqual(said('STATE_GONE', 'none', /wrong/))
+  reader.close()
+})
+
+test('a history fails if the priest from which it fetches older changes goes wrong', async () => {
+  const { island, done, writer, reader, follower } = await setUp()
+  for (let i = 0; i < 20; i++) await done(writer.put('large', 'x'.repeat(500_000)))
+  memberOf(follower).store.history.read = (_: number, read: (lack: string) => void) => read('cut')
+  const changes = reader.history({ key: 'large' }, { after: 1 })[Symbol.asyncIterator]()
+  await done(changes.next())
+  const serving = island.names.map((name) => island.host(name)).filter((host) => memberOf(host).store.watches.size > 0)
+  expect(serving.map((host) => host === follower)).toEqual([false])
+  for (const host of serving) {
+    Reflect.get(host.priest as object, 'parts').ledger.read = () => {}
+    memberOf(host).lawKeeper.stateDiffers('its snapshot differs')
   }
-  expect(await failure(island, readRest())).toEqual(said('STATE_GONE', 'none'))
+  expect(await failure(island, readRest(changes))).toEqual(said('STATE_GONE', 'none', /wrong/))
   reader.close()
 })
 

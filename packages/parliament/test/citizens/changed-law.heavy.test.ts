@@ -587,6 +587,55 @@ test.each([0, 100, 200, 300])(
   },
 )
 
+test('a priest that was silent during a pause is not trusted when the change is called off', async () => {
+  const { island, citizen, done, restart, ready, own, bound } = await setUp()
+  await done(citizen.preside('alpha'))
+  await bound()
+  // Its connections stay open, as if its machine had vanished.
+  island.host('gamma').freeze()
+  await done(citizen.pauseLaw())
+  await done(citizen.resumeLaw())
+  island.host('gamma').kill()
+  island.host('gamma').thaw()
+  restart(Fee, ['gamma'])
+  await ready()
+  await bound()
+  expect(NAMES.map((name) => own(name)?.isUnproven)).toEqual([undefined, undefined, true])
+})
+
+test('a priest that was restarted before the snapshot of a pause was agreed is not trusted', async () => {
+  const { island, citizen, done, restart, until, own, bound } = await setUp()
+  await done(citizen.preside('alpha'))
+  await bound()
+  await island.pass(500)
+  island.host('gamma').kill()
+  island.delayMs = (from) => (from === 'beta' ? 300 : 0)
+  const pausing = citizen.pauseLaw()
+  await until(['alpha'], (name) => own(name)?.isPaused)
+  restart(Gift, ['gamma'])
+  await done(pausing)
+  await island.pass(1_000)
+  await done(citizen.resumeLaw())
+  await bound()
+  expect(NAMES.map((name) => own(name)?.isUnproven)).toEqual([undefined, undefined, true])
+})
+
+test('a priest that has only lagged, and fetched the snapshot of a pause, gets no resume refused', async () => {
+  const { island, citizen, done, ready, halted, own, bound } = await setUp()
+  await done(citizen.preside('alpha'))
+  await bound()
+  await island.pass(500)
+  island.delayMs = (from, to) => (from === 'alpha' && to === 'gamma' ? 700 : 0)
+  const pausing = citizen.pauseLaw()
+  await halted(/waits for a snapshot/, ['gamma'])
+  island.delayMs = () => 0
+  await done(pausing)
+  await ready()
+  await island.pass(1_500)
+  await done(citizen.resumeLaw())
+  expect(own('alpha')?.isPaused).toBe(false)
+})
+
 test('all priests stay trusted if a change is called off at once', async () => {
   const { citizen, done, own, bound } = await setUp()
   await done(citizen.pauseLaw())

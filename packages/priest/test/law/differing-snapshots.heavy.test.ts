@@ -21,7 +21,7 @@ class Reversed extends Fee {
 
 /** `Fee` with another layout of its snapshots, which shows in every state. */
 class Spaced extends Fee {
-  override snapshot(): Uint8Array {
+  override snapshot() {
     return Uint8Array.of(...super.snapshot(), 0x20)
   }
 }
