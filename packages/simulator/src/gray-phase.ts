@@ -18,6 +18,13 @@ const SMALL_BYTES_PER_MS = 17
  * 385 bytes, and is sent once a second and after each pause of 100 ms between decrees.
  */
 const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
+/**
+ * The hellos (handshakes) allowed between each peer and a priest that restarts or is reconnected. Two connections need
+ * four, and some are dialled twice. A hello grows with the ledgers that its sender remembers, so its bytes have no bound.
+ */
+const HELLOS_PER_RETURN = 10
+/** The hellos allowed from each peer to an absent priest, which accepts connections only to close them. */
+const HELLOS_PER_MS = 5 / 1_000
 
 export interface GraySite {
   /** The voting priests, all caught up. */
@@ -29,7 +36,7 @@ export interface GraySite {
 
 /**
  * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if writes
- * pause too long, too many ballots are tried, or the priests send too many bytes. `allowanceOf` computes these bounds.
+ * pause too long, too many ballots are tried, or the priests send too many bytes or hellos. `allowanceOf` computes these bounds.
  */
 export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
   const { scheduler, links, monitor, verdict, trace } = world
@@ -70,7 +77,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   const round = () => Math.max(...legislators.map(({ status }) => Number(status?.promised?.[0] ?? 0)))
   const starts = () => legislators.reduce((sum, host) => sum + host.starts, 0)
   const before = { round: round(), starts: starts(), bytes: links.bytesBetweenPriests }
-  monitor.countsDigests = true
+  const traffic = { digestBytes: 0, hellos: 0, helloBytes: 0 }
+  monitor.traffic = traffic
   const lasting = new LastingFaults(world, legislators, chance)
   trace.log(scheduler.now, '*', 'gray failures begin')
   lasting.begin(plan.faults, order)
@@ -83,15 +91,17 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)
 
   const ballots = Math.max(0, round() - before.round)
-  monitor.countsDigests = false
-  const { digestBytes } = monitor
-  const bytes = links.bytesBetweenPriests - before.bytes - digestBytes
+  monitor.traffic = null
+  const { digestBytes, hellos, helloBytes } = traffic
+  const bytes = links.bytesBetweenPriests - before.bytes - digestBytes - helloBytes
   // A partly received value is lost with its connection, so each reconnect may resend the whole value.
   const returns = starts() - before.starts + lasting.reconnections
   const bytesMax = allowed.bytes(ballots) + returns * plan.valueBytes
+  const hellosMax = allowed.hellos(returns)
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)
+  else if (hellos > hellosMax) fail(`priests sent ${hellos} hellos, and not at most ${hellosMax},`)
   else if (bytes > bytesMax) fail(`priests sent ${bytes} bytes, and not at most ${bytesMax},`)
   else if (digestBytes > allowed.digestBytes)
     fail(`priests sent ${digestBytes} bytes of digests, and not at most ${allowed.digestBytes},`)
@@ -116,11 +126,14 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
   // Extra ballots allowed if a priest is `lastResort` (presides only when no other can). Once elected it hands over to
   // a successor, and again whenever a faulty successor fails.
   const handovers = all.some(({ lastResort }) => lastResort) ? 1 + 2 * plan.faults.length : 0
+  const absent = plan.faults.filter((fault) => fault === 'absent').length
   return {
     pauseMs,
     phaseMs,
     ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0) + handovers,
     digestBytes: Math.ceil(priestCount * (priestCount - 1) * DIGEST_BYTES_PER_MS * phaseMs),
+    hellos: (returns: number) =>
+      Math.ceil((priestCount - 1) * (HELLOS_PER_RETURN * (returns + 1) + absent * HELLOS_PER_MS * phaseMs)),
     bytes: (ballots: number) =>
       Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
   }

@@ -16,6 +16,7 @@
  * - faults/: the plan, its generation from the seed, and fault injection
  * - checkers/: the safety properties, such as agreement, durability and linearizability
  * - programs/: deliberately careless applications that test the client library
+ * - restore-run.ts: the run in which a parliament is replaced under its clients
  * - story/: the step-by-step demo
  * - testing/: `TestParliament`
  *

@@ -17,7 +17,9 @@ export const RARE_CASES = [
   'a running priest doubts its ledger',
   'a priest is readmitted',
   'a priest receives a snapshot',
+  'a running priest cannot read a decree',
   'a law is rebuilt',
+  'a client sees a corrupted value',
   'a write with an unknown outcome has passed',
   'a decree is split between batches of consume',
   'a consumer resumes within a split decree',
@@ -27,6 +29,7 @@ export const RARE_CASES = [
   'atomically runs its function again',
   'a fence refuses atomically',
   'an account is used after its access has ended',
+  'a lock is held when its parliament is replaced',
 ] as const
 export type RareCase = (typeof RARE_CASES)[number]
 
@@ -50,6 +53,8 @@ export function rareCaseIn({ event, why, case: found }: LogFields): RareCase | n
       return 'a priest is readmitted'
     case 'snapshot received':
       return 'a priest receives a snapshot'
+    case 'unreadable':
+      return 'a running priest cannot read a decree'
     case 'law rebuilt':
       return 'a law is rebuilt'
     default:

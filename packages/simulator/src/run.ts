@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { KeyValueLaw } from '@paxon/law'
 import { DISK_RESERVE_BYTES, type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import { type Decree, stepChecks } from '@paxon/synod'
-import { stretch } from '@paxon/wire'
+import { ParliamentError, stretch } from '@paxon/wire'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
 import { ExpiryChecker } from './checkers/expiry.js'
@@ -25,11 +25,13 @@ import { type Outcome, Verdict } from './outcome.js'
 import { drawsPrograms, planOfPrograms } from './programs/plan.js'
 import { Programs } from './programs/programs.js'
 import { RARE_CASES, type RareCase } from './rare-cases.js'
+import { drawsRestore, RestoreRun } from './restore-run.js'
 import { Administrator, drawsAccounts, planOfAccounts } from './world/accounts.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
 import { Deploys, drawsDeploys, planOfDeploys } from './world/deploys.js'
-import { callText, History } from './world/history.js'
+import { FaultyLaw } from './world/faulty-law.js'
+import { type Call, callText, History } from './world/history.js'
 import { SimulatedHolder } from './world/holders.js'
 import { GodHost, PriestHost, type World } from './world/hosts.js'
 import { LargeValues, SimulatedLaw } from './world/law.js'
@@ -97,6 +99,7 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
     drawsDeploys(seed) && simulateDeploys,
     drawsPrograms(seed) && simulatePrograms,
     drawsAccounts(seed) && simulateAccounts,
+    drawsRestore(seed) && simulateRestore,
     drawsDuels(outcome.plan) && simulateDuels,
   ].filter((extra) => extra !== false)
   const runs = [outcome]
@@ -123,6 +126,10 @@ export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
 export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfAccounts }), 'runAccounts')
 
+/** Runs a seed's machines and faults while the parliament is replaced under programs that use `followRestore`. */
+export const simulateRestore = (options: RunOptions): Promise<Outcome> =>
+  outcomeOf(new SeedRun({ ...options, changePlan: planOfPrograms }), 'runRestore')
+
 /** Runs a seed's machines while presidents are deposed again and again, even if {@link simulate} would skip that run. */
 export function simulateDuels(options: RunOptions): Promise<Outcome> {
   const kind = duelKindOf(options.seed)
@@ -135,7 +142,10 @@ export function simulateDuels(options: RunOptions): Promise<Outcome> {
   return outcomeOf(new SeedRun({ ...options, changePlan: (plan) => planOfClients(planOfDuels(plan, kind)) }), run)
 }
 
-async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs'}`): Promise<Outcome> {
+async function outcomeOf(
+  run: SeedRun,
+  kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs' | 'Restore'}`,
+): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   // When an internal assertion of the client library fails, the library recovers and only emits this warning. Count
@@ -159,6 +169,15 @@ async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys
   process.off('unhandledRejection', crash).off('warning', warned)
   return run.outcome()
 }
+
+/** Returns fresh checkers for one parliament. */
+const checkersOf = ({ plan, verdict, trace, reached }: Pick<World, 'plan' | 'verdict' | 'trace' | 'reached'>) => ({
+  monitor: new Monitor(verdict, trace, plan, reached),
+  leases: new LeaseChecker(verdict),
+  expiry: new ExpiryChecker(verdict),
+  histories: new HistoryChecker(verdict, plan.snapshots?.history, plan.programs?.shortOfRoom),
+  messagebooks: new Messagebooks(plan),
+})
 
 class SeedRun {
   readonly world: World
@@ -196,15 +215,14 @@ class SeedRun {
       scheduler,
       links: new Links(scheduler, plan.links, chance.split('wires')),
       messengers: new Messengers(scheduler, plan.messengers, chance.split('messengers')),
-      monitor: new Monitor(verdict, trace, plan, reached),
-      leases: new LeaseChecker(verdict),
-      expiry: new ExpiryChecker(verdict),
-      histories: new HistoryChecker(verdict, plan.snapshots?.history, plan.programs?.shortOfRoom),
+      ...checkersOf({ plan, verdict, trace, reached }),
       verdict,
       trace,
       reached,
-      messagebooks: new Messagebooks(plan),
       largeValues: new LargeValues(plan.largeValues, chance.split('bulk')),
+      faultyLaw:
+        plan.lawError &&
+        new FaultyLaw(plan.lawError, this.history.calls, (text) => trace.log(scheduler.now, '*', text)),
       wrapDisk,
     }
     const priests = [...plan.priests, ...(plan.rollChanges?.spares ?? [])]
@@ -280,6 +298,7 @@ class SeedRun {
     await deploys.run(() => {
       faults.end()
       world.messengers.becomeReliable()
+      for (const host of hosts) host.restartIfDamaged()
       return !faults.ledgerFaults.hasLostMajority
     })
   }
@@ -297,12 +316,22 @@ class SeedRun {
     faults.end()
     world.messengers.becomeReliable()
     administrator.finish()
-    if (faults.ledgerFaults.hasLostMajority || !(await this.becomesWhole())) return
+    if (faults.ledgerFaults.hasLostMajority || !(await this.toleratesLiveDamage()) || !(await this.becomesWhole()))
+      return
     let isDone = false
     void administrator.conclude().then(() => {
       isDone = true
     })
     await this.until(() => isDone, PROGRAMS_MS, 'the accounts could not be checked')
+  }
+
+  async runRestore(): Promise<void> {
+    const { world, hosts, faults, god } = this
+    const worldWith = (plan: Plan) => ({ ...world, plan, ...checkersOf({ ...world, plan }) })
+    const restore = new RestoreRun(world, { hosts, god, faults, worldWith })
+    god.start()
+    for (const host of hosts) host.start()
+    if (await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded')) await restore.run()
   }
 
   async runPrograms(): Promise<void> {
@@ -328,6 +357,7 @@ class SeedRun {
     for (const { diskLatency } of hosts) diskLatency.steadyExtraMs = 0
     scheduler.after(0, () => programs.finish())
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
+    if (!(await this.toleratesLiveDamage())) return
     if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return
     const areSeated = this.checkedRarely(() => this.areSeated())
     if (!(await this.until(areSeated, READMISSION_MS, 'not all priests have seats again'))) return
@@ -366,6 +396,7 @@ class SeedRun {
     for (const user of this.users) user.finish()
     if (plan.rival !== null && !(await this.decidesRace())) return
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
+    if (!(await this.toleratesLiveDamage())) return
     if (!(await this.concludesRollChanges())) return
     if (!(await this.toleratesLastingFaults())) return
     if (!(await this.toleratesGrayFailures())) return
@@ -408,6 +439,8 @@ class SeedRun {
     this.checkLedgers()
     this.checkInvariants()
     this.checkMessagebooks()
+    // Some decrees may be lost, so answers cannot be compared with them.
+    this.excuseFaultyLaw(() => true)
     if (verdict.isClean) this.checkLinearizability(monitor.agreement.executedAs)
   }
 
@@ -475,6 +508,23 @@ class SeedRun {
       operator.close()
     })
     return this.until(() => isConcluded, ROLL_CHANGES_MS, 'the change of the roll was not settled')
+  }
+
+  /**
+   * Checks that decrees pass while priests still run whose files were damaged under them, and then restarts those. An
+   * intact priest must apply the decrees too, since a damaged president could answer for a while although nobody follows.
+   */
+  private async toleratesLiveDamage(): Promise<boolean> {
+    const damaged = this.hosts.filter(({ runsDamaged }) => runsDamaged)
+    if (damaged.length === 0) return true
+    const during = `while the files of ${damaged.map(({ name }) => name).join(', ')} were damaged`
+    if (!(await this.until(this.putAnswered(), PROGRESS_MS, `no decree passed ${during}`))) return false
+    const appliedAt = (hosts: readonly PriestHost[]) => Math.max(...hosts.map(({ status }) => status?.applied ?? 0))
+    const last = appliedAt(this.hosts)
+    const isFollowed = () => appliedAt(this.hosts.filter(({ runsDamaged }) => !runsDamaged)) >= last
+    if (!(await this.until(isFollowed, PROGRESS_MS, `no intact priest caught up ${during}`))) return false
+    for (const host of damaged) host.restartIfDamaged()
+    return true
   }
 
   /** Checks that decrees pass while a minority of the priests has lasting faults. */
@@ -661,10 +711,11 @@ class SeedRun {
       checkToldRolls(rolls, this.operator?.told ?? [], verdict)
       // Skip the snapshot check if the only priest's law gave a wrong answer. No other priest outvotes it, so its
       // snapshots may differ from a correct replay.
-      const law = this.plan.leases === null ? new SimulatedLaw(() => {}) : new KeyValueLaw()
+      const law = this.plan.leases === null ? new SimulatedLaw() : new KeyValueLaw()
       if (this.plan.lawError === null || this.hosts.length > 1) monitor.snapshots.check(monitor.founding, decrees, law)
     }
     const answers = new AnswerChecker(decrees, monitor.founding?.format ?? 1)
+    this.excuseFaultyLaw((call) => answers.objectsTo(call))
     answers.check(this.history.calls, verdict)
     for (const { wish, ended } of this.history.calls)
       if (ended?.how.kind === 'unknown' && 'token' in wish && answers.executedAs.has(wish.token))
@@ -673,8 +724,19 @@ class SeedRun {
     if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
     const told = this.limiters.flatMap((limiter) => limiter.told)
     if (told.length > 0) checkPrefixLimits(told, decrees, monitor.founding?.format ?? 1, verdict)
-    checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict)
+    checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict, this.world.faultyLaw)
     this.checkLinearizability(answers.executedAs)
+  }
+
+  /** Counts the outcome of a call as unknown if it has the wrong answer that the faulty law was bound to give. */
+  private excuseFaultyLaw(isWrong: (call: Call) => boolean): void {
+    const { faultyLaw, reached } = this.world
+    for (const call of this.history.calls) {
+      if (call.ended === null || !faultyLaw?.mayHaveAnswered(call) || !isWrong(call)) continue
+      reached.add('a client sees a corrupted value')
+      const error = new ParliamentError('LAW_NOT_DETERMINISTIC', 'a faulty law has answered', 'unknown')
+      call.ended = { at: call.ended.at, how: { kind: 'unknown', error } }
+    }
   }
 
   /** @param executedAs maps each petition's token (unique id) to its decree number */

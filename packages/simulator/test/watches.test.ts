@@ -34,9 +34,42 @@ const seen = (decree: number): WatchEvent => ({ kind: 'seen', cursor: '', decree
 function complaint(...events: WatchEvent[]): string | null {
   const verdict = new Verdict(() => {})
   const lostTo = new Map(events.map((event) => [event, 2]))
-  checkWatches([{ name: 'w1', prefix: 'a/', events, mayBeCorrected: false, lostTo }], DECREES, LATEST_LEVEL, verdict)
+  checkWatches(
+    [{ name: 'w1', prefix: 'a/', events, correctedFrom: null, warned: null, lostTo }],
+    DECREES,
+    LATEST_LEVEL,
+    verdict,
+  )
   return verdict.why
 }
+
+describe('a law has stored X in place of x at decree 2, and y at decree 4', () => {
+  const stored = [
+    { number: 2, value: 'X', version: 2 },
+    { number: 4, value: 'y', version: 4 },
+  ]
+  const faulty = { key: 'a/1', storedAt: (decree: number) => stored.findLast(({ number }) => number <= decree) }
+  /** @param warnedAt how many events had arrived when the watch heard from the priest that had noticed */
+  function complaintAfter(warnedAt: number | null, ...events: WatchEvent[]): string | null {
+    const verdict = new Verdict(() => {})
+    const warned = warnedAt === null ? null : { from: 0, to: warnedAt }
+    const watched = { name: 'w1', prefix: 'a/', events, correctedFrom: warnedAt, warned, lostTo: new Map() }
+    checkWatches([watched], DECREES, LATEST_LEVEL, verdict, faulty)
+    return verdict.why
+  }
+
+  test('a watch may see that value, and must be corrected only if it is still at that priest', () => {
+    expect(complaintAfter(null, state(1), change(2, 'X'), change(4, 'y'))).toBeNull()
+    expect(complaintAfter(2, state(1), change(2, 'X'), state(4, 'y'))).toBeNull()
+    expect(complaintAfter(2, state(1), change(2, 'X'), change(4, 'y'))).toMatch(/not corrected/)
+  })
+
+  test('no other value is excused, and that one not after the priest has noticed', () => {
+    expect(complaintAfter(null, state(1), change(2, 'z'))).toMatch(/wrong changes of decree 2/)
+    expect(complaintAfter(null, state(1), change(2, 'X'), change(4, 'X'))).toMatch(/wrong changes of decree 4/)
+    expect(complaintAfter(2, state(1), change(2, 'X'), state(2, 'X'))).toMatch(/wrong state as of decree 2/)
+  })
+})
 
 test('a watcher that is told everything in order is not complained about', () => {
   expect(complaint(state(1), change(2, 'x'), seen(3), change(4, 'y'), change(5, null), seen(6))).toBeNull()

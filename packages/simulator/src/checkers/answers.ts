@@ -58,6 +58,11 @@ export class AnswerChecker {
     }
   }
 
+  /** Whether a call's own result contradicts the decrees. */
+  objectsTo(call: Call): boolean {
+    return this.objection(call) !== null
+  }
+
   private objection({ wish, seen, ended }: Call): string | null {
     const how = ended?.how
     if (how?.kind === 'none' && 'token' in wish && this.executedAs.has(wish.token))

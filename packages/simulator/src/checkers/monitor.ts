@@ -54,10 +54,11 @@ export class Monitor {
   private readonly invariants: InvariantChecker | null
   readonly rollback: RollbackChecker
   readonly snapshots: SnapshotChecker
-  /** Whether to count `digestBytes`. This is slow, since every frame must be decoded. */
-  countsDigests = false
-  /** The bytes of digest (checksum) lists that priests sent while {@link countsDigests} was set. */
-  digestBytes = 0
+  /**
+   * While this is set, it counts the digest (checksum) lists and the hellos (handshakes) that priests send. That is slow,
+   * since every frame must be decoded.
+   */
+  traffic: { digestBytes: number; hellos: number; helloBytes: number } | null = null
   /**
    * Whether a priest has lost its ledger, including the founding. God (the supervisor) cannot tell which parliament
    * that priest belongs to, so it may give up founding.
@@ -67,6 +68,8 @@ export class Monitor {
   hosts: readonly LedgerHost[] = []
   /** Called when a president proposes a decree that adds or removes priests, or that completes such a change. */
   onRollStep: () => void = () => {}
+  /** Called when the first priest applies a petition. The others do not know yet that its decree has passed. */
+  onFirstApplied: () => void = () => {}
   /** Called when a priest has sent a promise. */
   onPromise: (name: string) => void = () => {}
   private model: RollModel | null = null
@@ -119,7 +122,8 @@ export class Monitor {
     const frame = this.read(parts)
     if (frame === null) return
     const from = this.sender(hello)
-    if (this.countsDigests) for (const part of frame.forwarded) if (part[0] === DIGESTS) this.digestBytes += part.length
+    if (this.traffic !== null)
+      for (const part of frame.forwarded) if (part[0] === DIGESTS) this.traffic.digestBytes += part.length
     for (const ballot of frame.forwarded.flatMap(vouchesIn)) this.vouchSent(from, ballot)
     for (const message of frame.messages) {
       this.seats.messageSent(from, message)
@@ -212,6 +216,7 @@ export class Monitor {
   /** Records that a law has applied a petition. */
   executed(number: number, body: Uint8Array, who: string): void {
     this.trace.add(number)
+    if (!this.agreement.wasExecuted(number)) this.onFirstApplied()
     const token = !this.hasTokens || this.agreement.wasExecuted(number) ? null : tokenOfBody(body)
     this.agreement.lawExecuted(number, body, token, who)
   }
@@ -220,6 +225,10 @@ export class Monitor {
   helloSent(hello: Uint8Array): Birth {
     const { birth, batch } = this.readHello(hello)
     this.rollback.helloSent(birth, batch)
+    if (this.traffic !== null) {
+      this.traffic.hellos += 1
+      this.traffic.helloBytes += hello.length
+    }
     return birth
   }
 
@@ -312,7 +321,7 @@ export class Monitor {
 
   private read(parts: FrameParts): PeerFrame | null {
     if (this.last.parts === parts) return this.last.frame
-    const isWanted = this.rollback.isActive || this.countsDigests || isChecked(parts)
+    const isWanted = this.rollback.isActive || this.traffic !== null || isChecked(parts)
     const frame = isWanted ? decodePeerFrame(Buffer.concat(parts)) : null
     this.last = { parts, frame }
     return frame

@@ -70,6 +70,8 @@ const SMALL_PAGES_SHARE = 1 / 3
 const LOW_LIMITS_ALPHA_MAX = 64
 const CUT_ALPHA_MAX = 64
 const LAW_ERROR_FROM_MAX = 60
+const WATCHED_LAW_ERROR_SHARE = 1 / 2
+const REBUILD_MS_MAX = 3_000
 /** Half of the runs have snapshots and truncation, since these affect everything that reads a ledger. */
 const SNAPSHOTS_SHARE = 1 / 2
 const SNAPSHOT_DECREES = [2, 100] as const
@@ -109,17 +111,17 @@ export function drawPlan(seed: number): Plan {
   const sized = { ...usual, ...drawLargeValues(usual, chance) }
   const gray = { ...sized, ...drawGray(sized, chance.split('gray')) }
   const plan = { ...gray, ...drawPatient(gray, chance.split('patience')) }
+  const leased = { ...plan, ...drawLeases(plan, chance) }
   const special = {
-    ...plan,
+    ...leased,
+    ...drawLawError(leased, chance),
     ...drawDistance(plan, chance),
     ...drawSmallPages(plan, chance.split('small pages')),
     ...drawLimits(plan, chance),
-    ...drawLawError(plan, chance),
     ...drawSnapshots(plan, chance),
     ...drawProcessors(plan, chance),
     ...drawLastingFaults(plan, chance),
     ...drawReleases(chance),
-    ...drawLeases(plan, chance),
   }
   return {
     ...special,
@@ -159,6 +161,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     gray: null,
     patient: null,
     rival: null,
+    damagesLive: chance.split('live damage').happens(3 / 4),
     godCalls: null,
     ...drawFaults(chance.split('faults')),
     ...drawRival(names, priests, chance.split('race')),
@@ -363,14 +366,23 @@ function drawProcessors({ priests, largeValues }: Plan, of: Chance): Partial<Pla
 }
 
 /**
- * Sometimes makes one priest's law give a wrong answer, so that the priest must rebuild it while the parliament runs.
+ * Sometimes makes one priest's law go wrong, so that the priest must rebuild it while the parliament runs. That is more
+ * likely in runs with leases, since only they have watches.
  */
-function drawLawError({ priests }: Plan, of: Chance): Partial<Plan> {
+function drawLawError({ priests, leases, gray }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.lawError)
   // Not with a single priest: it is its own majority, so its wrong answer would become the agreed one. After a restart
   // the law would compute a different answer, and the priest would rightly halt it.
-  if (!chance.happens(SHARE) || priests.length === 1) return {}
-  return { lawError: { priest: chance.pick(priests).name, from: chance.integer(1, LAW_ERROR_FROM_MAX) } }
+  if (!chance.happens(leases === null ? SHARE : WATCHED_LAW_ERROR_SHARE) || priests.length === 1) return {}
+  return {
+    lawError: {
+      priest: chance.pick(priests).name,
+      from: chance.integer(1, LAW_ERROR_FROM_MAX),
+      // A wrong value alone might be noticed only in the gray phase, whose bounds allow for no rebuild.
+      harms: chance.pick(['an answer', 'a value and an answer', gray === null ? 'a value' : 'a value and an answer']),
+      rebuildMs: chance.happens(0.5) ? chance.between(0, REBUILD_MS_MAX) : 0,
+    },
+  }
 }
 
 /**

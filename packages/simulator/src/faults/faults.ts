@@ -14,6 +14,8 @@ const CHECK_MS = 1
 /** The faults that may be injected right after a step of a roll change, and their delay. */
 const TIMELY_FAULTS = ['kill', 'kill', 'power loss', 'power loss of all', 'isolation', 'cut', 'pause'] as const
 const TIMELY_MS = [0.1, 300] as const
+/** The share of the damage to ledgers that waits for the next decree to pass. */
+const AT_PASSING_SHARE = 1 / 3
 
 /** Injects the plan's faults into hosts and links until {@link Faults.end}. */
 export class Faults {
@@ -112,7 +114,9 @@ export class Faults {
     const next = () => {
       this.world.scheduler.after(chance.waitMs(meanMs), () => {
         if (this.hasEnded) return
-        if (isLedgerFault(fault)) this.strikeLedgers(fault, chance)
+        const mayWait = fault === 'damage' && this.world.plan.damagesLive
+        if (mayWait && chance.happens(AT_PASSING_SHARE)) this.damageAtNextPassing(chance)
+        else if (isLedgerFault(fault)) this.strikeLedgers(fault, chance)
         else this.strike(fault, chance)
         next()
       })
@@ -120,11 +124,29 @@ export class Faults {
     next()
   }
 
-  private strikeLedgers(fault: LedgerFault, chance: Chance): void {
-    const down = this.ledgerFaults.strike(fault, chance)
-    // `down` is empty if the fault was skipped, for example because the parliament could not tolerate it.
-    if (down.length > 0) this.count(fault)
-    for (const host of down) this.restartLater(host)
+  /**
+   * Damages the running president's ledger just as a decree has passed, and kills the other priests before they learn
+   * that. Randomly timed faults would seldom leave a damaged ledger as the only one that knows of a passed decree.
+   */
+  private damageAtNextPassing(chance: Chance): void {
+    const { monitor, scheduler } = this.world
+    monitor.onFirstApplied = () => {
+      monitor.onFirstApplied = () => {}
+      scheduler.after(0, () => {
+        const president = this.hosts.find(({ presides }) => presides)
+        if (this.hasEnded || president === undefined) return
+        this.strikeLedgers('damage', chance, president)
+        if (!president.runsDamaged) return
+        for (const other of this.hosts) if (other !== president) this.strike('kill', chance, other)
+      })
+    }
+  }
+
+  private strikeLedgers(fault: LedgerFault, chance: Chance, running?: PriestHost): void {
+    const harmed = this.ledgerFaults.strike(fault, chance, running)
+    // `harmed` is empty if the fault was skipped, for example because the parliament could not tolerate it.
+    if (harmed.length > 0) this.count(fault)
+    for (const host of harmed) if (!host.runsDamaged) this.restartLater(host)
   }
 
   private count(fault: Fault): void {

@@ -2,9 +2,10 @@ import { type LedgerReading, readLedger, type SimulatedDisk, type WrittenRecord 
 import type { Birth } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
+import { type LiveDamage, SECTOR_BYTES } from './live-damage.js'
 
 /**
- * A fault applied to a ledger while its priest was down. `return` restores a wiped ledger, undamaged, after a new
+ * A fault applied to a ledger since it was last opened. `return` restores a wiped ledger, undamaged, after a new
  * ledger has replaced it on the roll.
  */
 export type Harm = 'damage' | 'wipe' | 'rollback' | 'return'
@@ -98,59 +99,77 @@ export class LedgerCondition {
   }
 }
 
-const SECTOR_BYTES = 512
 /**
  * The offsets in a ledger file of its header, its two commit records and its checkpoint. The file is unreadable without
  * them.
  */
 const VITAL_OFFSETS = [0, 4_096, 8_192, 12_288]
 const VITAL_BYTES = 400
+/** The offset of the sector that marks a page as followed by another. */
+const MARK_OFFSET = 4_608
 const FLIPS_MAX = 3
+/** The share of the damage under a running priest that hits its last vote, whose decree others are most likely to lack. */
+const LAST_VOTE_SHARE = 1 / 2
 
 export interface Damage {
   /** A description for the log. */
   readonly what: string
   /** Whether a sector of the last batch was zeroed. After a power loss, that batch looks as if it was never synced. */
   readonly isZeroed: boolean
+  /** The loss of the newest page shows only by the mark in the page before it, so losing both looks like a rollback. */
+  readonly lost?: 'a page' | 'a mark' | undefined
 }
 
 /**
- * Damages one page of a ledger whose priest is down: some bits are flipped, a sector becomes zeros, the end is cut off,
- * or the whole file is lost.
+ * Damages one page of a ledger: some bits are flipped, a sector becomes zeros, the end is cut off, or the whole file is
+ * lost.
+ * @param live records the damage if the priest has the ledger open; otherwise null
  * @returns null if the ledger has no page
  */
-export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance): Damage | null {
+export function damagePage(
+  disk: SimulatedDisk,
+  folder: string,
+  chance: Chance,
+  live: LiveDamage | null,
+): Damage | null {
   const pages = (disk.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
   if (pages.length === 0) return null
-  const name = chance.happens(0.5) ? (pages[pages.length - 1] ?? '') : chance.pick(pages)
+  const vote = live !== null && chance.happens(LAST_VOTE_SHARE) ? lastVote(disk, folder) : null
+  const name = vote?.page ?? (chance.happens(0.5) ? (pages[pages.length - 1] ?? '') : chance.pick(pages))
   const path = `${folder}/ledger/${name}`
   const last = lastBatch(disk, folder)
-  const at = drawOffset(disk, path, chance)
+  const at = vote?.offset ?? drawOffset(disk, path, chance)
   const damage = (what: string): Damage => ({ what: `${name}: ${what}`, isZeroed: false })
+  const change = (act: () => void) => (live === null ? act() : live.change(name, act))
   switch (chance.pick(['flip', 'flip', 'zero', 'cut', 'lose'] as const)) {
     case 'flip': {
       const flips = chance.integer(1, FLIPS_MAX)
-      for (let i = 0; i < flips; i++) disk.flip(path, at + i * chance.integer(0, 99), 1 << chance.integer(0, 7))
+      change(() => {
+        for (let i = 0; i < flips; i++) disk.flip(path, at + i * chance.integer(0, 99), 1 << chance.integer(0, 7))
+      })
       return damage(`bits flipped at ${at}`)
     }
     case 'zero': {
       const from = at - (at % SECTOR_BYTES)
-      for (const [index, byte] of disk.read(path, from, SECTOR_BYTES).entries()) disk.flip(path, from + index, byte)
+      change(() => {
+        for (const [index, byte] of disk.read(path, from, SECTOR_BYTES).entries()) disk.flip(path, from + index, byte)
+      })
       const isZeroed = last === null || (name === last.page && from + SECTOR_BYTES > last.offset)
-      return { ...damage(`a sector of zeros at ${from}`), isZeroed }
+      return { ...damage(`a sector of zeros at ${from}`), isZeroed, lost: from === MARK_OFFSET ? 'a mark' : undefined }
     }
     case 'cut':
-      disk.cut(path, at)
-      return damage(`cut off at ${at}`)
+      change(() => disk.cut(path, at))
+      // A running priest's next write makes the file long again, with zeros in the gap.
+      return { ...damage(`cut off at ${at}`), isZeroed: live !== null }
     case 'lose':
-      disk.wipe(path)
-      return damage('lost')
+      if (live === null) disk.wipe(path)
+      else live.lose(name)
+      return { ...damage('lost'), lost: 'a page' }
   }
 }
 
 /**
- * Damages one snapshot of a priest that is down, possibly an unfinished one, by flipping a bit, truncating it or
- * deleting it.
+ * Damages one snapshot, possibly an unfinished one, by flipping a bit, truncating it or deleting it.
  *
  * @returns a description; null if there is no snapshot
  */
@@ -185,6 +204,13 @@ function lastBatch(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'pa
   })
   const [first] = records
   return first !== undefined && first.batch === reading?.batch ? first : null
+}
+
+/** Returns where the last record of a vote begins; null if there is none. */
+function lastVote(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'page' | 'offset'> | null {
+  const records: WrittenRecord[] = []
+  readLedger(disk, folder, { begin: () => records.splice(0), missing: () => {}, see: (one) => void records.push(one) })
+  return records.findLast(({ record }) => record.type === 'Voted') ?? null
 }
 
 /** Picks an offset near one of `VITAL_OFFSETS`, or anywhere up to the last written byte. */

@@ -7,6 +7,9 @@ import type { GodHost, PriestHost, World } from '../world/hosts.js'
 const LEDGER_FAULTS = ['damage', 'snapshot damage', 'wipe', 'wipe of two', 'put back'] as const
 export type LedgerFault = (typeof LEDGER_FAULTS)[number]
 
+/** The share of randomly timed damage that happens under a running priest. For the rest, the priest is killed first. */
+const LIVE_SHARE = 1 / 2
+
 export const isLedgerFault = (fault: string): fault is LedgerFault =>
   (LEDGER_FAULTS as readonly string[]).includes(fault)
 
@@ -82,17 +85,24 @@ export class LedgerFaults {
     return this.rolls.every((names) => hasMajorityWithout(impaired, names))
   }
 
-  /** Injects a fault. @returns the hosts that it took down; none if the parliament cannot tolerate it */
-  strike(fault: LedgerFault, chance: Chance): readonly PriestHost[] {
-    const picked = this.pick(fault === 'wipe of two' ? 2 : 1, chance)
-    return picked.filter((host) => this.harm(fault, host, chance))
+  /**
+   * Injects a fault.
+   *
+   * @param running a priest to damage while it runs; by default a random one is harmed
+   * @returns the hosts that were harmed; none if the parliament cannot tolerate the fault
+   */
+  strike(fault: LedgerFault, chance: Chance, running?: PriestHost): readonly PriestHost[] {
+    const mayBeLive = this.world.plan.damagesLive === true && (fault === 'damage' || fault === 'snapshot damage')
+    const isLive = running !== undefined || (mayBeLive && chance.happens(LIVE_SHARE))
+    const picked = this.pick(fault === 'wipe of two' ? 2 : 1, chance, running)
+    return picked.filter((host) => this.harm(fault, host, isLive, chance))
   }
 
-  private harm(fault: LedgerFault, host: PriestHost, chance: Chance): boolean {
+  private harm(fault: LedgerFault, host: PriestHost, isLive: boolean, chance: Chance): boolean {
     if (fault === 'damage') {
-      this.log(host, host.damage(chance) ?? 'there is nothing to damage')
+      this.log(host, host.damage(chance, isLive) ?? 'there is nothing to damage')
     } else if (fault === 'snapshot damage') {
-      const what = host.damageSnapshot(chance)
+      const what = host.damageSnapshot(chance, isLive)
       if (what === null) return false
       this.log(host, what)
     } else if (fault === 'put back') {
@@ -106,12 +116,12 @@ export class LedgerFaults {
     return true
   }
 
-  private pick(count: number, chance: Chance): readonly PriestHost[] {
+  private pick(count: number, chance: Chance, chosen?: PriestHost): readonly PriestHost[] {
     const rest = this.hosts.filter(({ isInService }) => isInService)
     this.hadSeats ||= rest.every((host) => host.isSeated)
     if (!this.hadSeats || rest.length < count) return []
     const picked = Array.from({ length: count }, () => {
-      const host = chance.pick(rest)
+      const host = chosen ?? chance.pick(rest)
       rest.splice(rest.indexOf(host), 1)
       return host
     })
@@ -151,7 +161,11 @@ export class LedgerFaults {
   }
 
   private log(host: PriestHost, what: string): void {
-    this.world.trace.log(this.world.scheduler.now, '*', `${host.name}: ${what}`)
+    this.world.trace.log(
+      this.world.scheduler.now,
+      '*',
+      `${host.name}: ${what}${host.runsDamaged ? ', while it runs' : ''}`,
+    )
   }
 }
 

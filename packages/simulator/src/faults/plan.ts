@@ -41,7 +41,7 @@ export interface Plan {
   readonly programs: ProgramsPlan | null
   /** Only in the extra run with duels. */
   readonly duels?: DuelsPlan
-  /** Null if no law gives a wrong answer. */
+  /** Null if no law goes wrong. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's default intervals, which are so long that no run saves a snapshot or truncates a ledger. */
   readonly snapshots: SnapshotsPlan | null
@@ -51,6 +51,8 @@ export interface Plan {
   readonly messengers: MessengersPlan
   /** The mean number of milliseconds between two faults of a kind. Kinds that are missing never happen. */
   readonly faults: Readonly<Partial<Record<Fault, number>>>
+  /** Whether some damage to files happens under a running priest. Otherwise the priest is always killed first. */
+  readonly damagesLive?: boolean
   /** Whether faults happen from the start, or only once the parliament is founded. */
   readonly faultsFrom: 'start' | 'founding'
   /** How long a fault lasts, for example how long a killed priest stays down or a link stays cut. */
@@ -244,13 +246,18 @@ export type SnapshotsPlan = Required<Pick<PriestOptions, 'history'>> & {
   readonly snapshotIntervals: { readonly decrees: number; readonly bytes: number }
 }
 
-/**
- * One priest's law answers one decree differently from the others. Only the digest (checksum) of answers reveals it.
- */
+/** One priest's law goes wrong at one decree. */
 export interface LawErrorPlan {
   readonly priest: string
   /** The law errs on the first decree at or after this number. */
   readonly from: number
+  /**
+   * A wrong answer shows in the next digest (checksum) of answers. A wrong value alone shows only in a later answer or
+   * snapshot, or never. Default: an answer.
+   */
+  readonly harms?: 'an answer' | 'a value' | 'a value and an answer'
+  /** How long the disk delays the first read of a rebuild, so that clients leave the priest meanwhile. Default: 0. */
+  readonly rebuildMs?: number
 }
 
 /** A phase after the random faults, in which a minority of the priests stays faulty and decrees must still pass. */

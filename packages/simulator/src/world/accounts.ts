@@ -1,12 +1,11 @@
 import type { AccountAccess, CallOptions } from '@paxon/citizen'
 import { leaseBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
 import { AccountChecker, type UsedAccess } from '../checkers/accounts.js'
 import type { Plan } from '../faults/plan.js'
 import { planOfPrograms } from '../programs/plan.js'
 import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
-import { type ProgramPlan, SimulatedProgram } from './programs.js'
+import { attempt, type ProgramPlan, SimulatedProgram, steady } from './programs.js'
 
 /** One seed in six has an extra run, in which accounts are added, narrowed, rotated and removed under faults. */
 export const drawsAccounts = (seed: number): boolean => new Chance(`${seed}`).split('accounts').happens(1 / 6)
@@ -26,22 +25,6 @@ const LEASE_TTL_MS = 5_000
 /** Beyond this many clients, the oldest is closed. */
 const CLIENTS_MAX = 6
 const CALLS = ['put', 'put', 'linearizable', 'decree', 'local', 'renew', 'history'] as const
-
-const steady = (name: string): ProgramPlan => ({
-  name,
-  at: [],
-  learn: false,
-  clockRate: 1,
-  freezeEveryMs: null,
-  freezeMs: [0, 0],
-})
-
-/** Awaits a call, and returns null if it fails with a `ParliamentError`. */
-const attempt = <T>(call: Promise<T>): Promise<T | null> =>
-  call.catch((error: unknown) => {
-    if (error instanceof ParliamentError) return null
-    throw error
-  })
 
 /** The administrator's record of one account. */
 interface Team {

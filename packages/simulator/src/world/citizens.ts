@@ -4,6 +4,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError, textOf } from '@paxon/wire'
 import { type CitizenPlan, clientSecretOf } from '../faults/plan.js'
 import type { Chance } from './chance.js'
+import { isCorrupted } from './faulty-law.js'
 import { callText, type Ended, type History, type Reply, type Wish } from './history.js'
 import type { World } from './hosts.js'
 import {
@@ -170,7 +171,9 @@ export class SimulatedCitizen {
   }
 
   private noteValue(key: string, { value, version }: Reply): void {
-    if (typeof value === 'string' && typeof version === 'number') this.lastRead.set(key, { value, version })
+    // The checker of linearizability takes a successful cas as proof that its expected value has existed.
+    if (typeof value === 'string' && typeof version === 'number' && !isCorrupted(value))
+      this.lastRead.set(key, { value, version })
   }
 
   private drawWish(): Wish {

@@ -1,5 +1,5 @@
 import { God } from '@paxon/god'
-import { type DefinedLaw, FIRST_LEVEL, LATEST_LEVEL, type Law } from '@paxon/law'
+import { type DefinedLaw, FIRST_LEVEL, type KeyValueLaw, LATEST_LEVEL, type Law } from '@paxon/law'
 import {
   BLOCK_BYTES,
   type Disk,
@@ -17,13 +17,15 @@ import type { HistoryChecker } from '../checkers/history.js'
 import type { LeaseChecker } from '../checkers/leases.js'
 import type { Messagebooks } from '../checkers/messagebooks.js'
 import type { Monitor } from '../checkers/monitor.js'
-import { damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-damage.js'
+import { type Damage, damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-damage.js'
+import { LiveDamage } from '../faults/live-damage.js'
 import type { Messengers } from '../faults/message-faults.js'
 import { type DiskPlan, ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import { type LogFields, OfficeCases, type RareCase, rareCaseIn } from '../rare-cases.js'
 import type { Chance } from './chance.js'
-import { type LargeValues, reportingKeyValueLaw, SimulatedLaw } from './law.js'
+import type { FaultyLaw } from './faulty-law.js'
+import { type LargeValues, reportDecrees, reportingKeyValueLaw, SimulatedLaw } from './law.js'
 import type { Links } from './link-delays.js'
 import { type PeerTraffic, ProcessNetwork, SimulatedProcess } from './process.js'
 import type { Scheduler } from './scheduler.js'
@@ -45,13 +47,15 @@ export interface World {
   readonly reached: Set<RareCase>
   readonly messagebooks: Messagebooks
   readonly largeValues: LargeValues
+  /** Null unless the plan has a `lawError`. */
+  readonly faultyLaw: FaultyLaw | null
   /** For tests that plant a fault between a priest and its disk. */
   readonly wrapDisk: (disk: SimulatedDisk) => Disk
 }
 
 const DIR = 'island'
 /** The date at which each run begins, in ms since 1970. */
-const FIRST_DATE = 1_800_000_000_000
+export const FIRST_DATE = 1_800_000_000_000
 const GOD_PORT = 4700
 const PEER_PORT = 4701
 const BACKUPS_MAX = 4
@@ -74,7 +78,10 @@ export class PriestHost {
   onDown: () => void = () => {}
   /** Called with the event of each line that the priest logs. */
   onLogged: (event: unknown) => void = () => {}
+  /** Called with the built-in law of each start, in runs that have it. */
+  onStore: (law: KeyValueLaw) => void = () => {}
   private readonly world: World
+  private readonly watchedDisk: WatchedDisk
   private readonly plan: PriestPlan
   private readonly chance: Chance
   private readonly log: Log
@@ -85,7 +92,14 @@ export class PriestHost {
   /** The law to use at the next start, in a run with deploys. */
   deployed: DefinedLaw | null = null
   starts = 0
-  private hasAnsweredWrongly = false
+  /** The damage to the ledger that the running priest has open; null if there is none. */
+  private liveDamage: LiveDamage | null = null
+  /** Whether the priest has finished opening its ledger. */
+  private isOpen = false
+  /** Whether a file was damaged while this process ran. */
+  private isDamagedLive = false
+  /** Whether a snapshot was among those files. */
+  private isSnapshotDamagedLive = false
   /** The highest feature level (cluster version) that the running release supports. */
   private latestLevel = LATEST_LEVEL
   private mayBeOlder = true
@@ -97,6 +111,8 @@ export class PriestHost {
   private wiped: { readonly birth: Birth; readonly copy: FolderCopy } | null = null
   /** A sector of the ledger was overwritten with zeros since the ledger was last opened. */
   private hasZeroedSector = false
+  /** What damage has removed as a whole since then. */
+  private readonly lostParts = new Set<Damage['lost']>()
   /**
    * The number of the oldest ledger file still needed, according to the newest file header that this process wrote;
    * null until a header names one.
@@ -118,18 +134,20 @@ export class PriestHost {
     )
     this.log = traceLog(world, plan.name, (fields) => {
       office.logged(fields)
+      if (fields.event === 'entered') this.isOpen = true
+      if (fields.event === 'law rebuilt') this.rebuildBegins()
       this.onLogged(fields.event)
     })
     world.histories.follow(() => this.status)
     const diskChance = chance.split('disk')
     this.diskLatency = new DiskLatency(world.scheduler, plan.disk, diskChance)
-    this.disk = new WatchedDisk(
+    this.disk = this.watchedDisk = new WatchedDisk(
       {
         random: diskChance.next,
         later: (call, bytes) =>
           world.scheduler.after(this.diskLatency.operationMs(bytes), () => this.running?.process.run(call)),
       },
-      (from, to) => this.beforeRename(from, to),
+      { beforeRename: (from, to) => this.beforeRename(from, to), beforeOpening: () => this.beforeOpening() },
     )
     this.disk.shortWrites = plan.disk.shortWrites
     world.links.addPriestHost(plan.name)
@@ -153,9 +171,18 @@ export class PriestHost {
     return this.status?.role === 'legislator'
   }
 
+  get presides(): boolean {
+    return this.status?.president === this.name
+  }
+
   /** Whether the priest may be unable to vote, or its ledger may be missing decrees. */
   get isImpaired(): boolean {
-    return this.ledger.isImpaired(this.status)
+    return this.ledger.isImpaired(this.status) || this.isDamagedLive
+  }
+
+  /** Whether the priest's files were damaged after its start. It may never notice that, unless it is restarted. */
+  get runsDamaged(): boolean {
+    return this.isDamagedLive
   }
 
   /** The identity that the priest reports; null while it is down. */
@@ -187,12 +214,16 @@ export class PriestHost {
     const { plan, scheduler, links } = this.world
     this.starts += 1
     this.keptPage = null
+    this.isOpen = false
     const chance = this.chance.split(`life ${this.starts}`)
     const release = chance.split('release')
     const isOlder = this.mayBeOlder && release.happens(plan.olderReleaseShare)
     this.latestLevel = isOlder ? release.integer(FIRST_LEVEL, LATEST_LEVEL - 1) : LATEST_LEVEL
     const process = new SimulatedProcess(scheduler, this.plan.clockRate, this.plan.turnMs, this.plan.processor)
     const network = new MemoryNetwork(links.hub, this.hostname)
+    const connections = new ProcessNetwork(network, process, this.peerTraffic(process))
+    const { faultyLaw } = this.world
+    if (faultyLaw !== null) connections.tap = { sent: (_, frame) => faultyLaw.frameSent(this.name, frame) }
     const priest = new Priest({
       name: this.name,
       hasOwnProcess: true,
@@ -217,7 +248,7 @@ export class PriestHost {
       environment: {
         clock: process.clock,
         date: () => FIRST_DATE + Math.floor(process.clock.now()),
-        network: new ProcessNetwork(network, process, this.peerTraffic(process)),
+        network: connections,
         disk: this.world.wrapDisk(this.disk),
         chance: chance.next,
         randomHex: chance.split('hex').hex,
@@ -240,12 +271,37 @@ export class PriestHost {
   }
 
   private law(): Law {
-    const onExecuted = (number: number, body: Uint8Array) => this.world.monitor.executed(number, body, this.name)
-    const isWrongAt = (number: number) => this.isWrongAt(number)
-    const { plan, leases, expiry, scheduler } = this.world
-    if (plan.leases === null) return new SimulatedLaw(onExecuted, isWrongAt)
+    const { plan, leases, expiry, scheduler, monitor } = this.world
     const onSwept = (number: number) => expiry.swept(number, scheduler.now)
-    return reportingKeyValueLaw(onExecuted, (ended, number) => leases.expired(ended, number), onSwept, isWrongAt)
+    const store = plan.leases && reportingKeyValueLaw((ended, number) => leases.expired(ended, number), onSwept)
+    if (store !== null) this.onStore(store)
+    const law = store ?? new SimulatedLaw()
+    this.faultyLaw?.plantIn(law)
+    reportDecrees(law, (number, body) => monitor.executed(number, body, this.name))
+    return law
+  }
+
+  /** Null unless the plan lets this priest's law go wrong. */
+  private get faultyLaw(): FaultyLaw | null {
+    const { faultyLaw } = this.world
+    return faultyLaw?.plan.priest === this.name ? faultyLaw : null
+  }
+
+  private rebuildBegins(): void {
+    const { faultyLaw } = this
+    if (faultyLaw === null) return
+    faultyLaw.noticed()
+    const { rebuildMs = 0 } = faultyLaw.plan
+    const process = this.running?.process
+    if (rebuildMs > 0) this.watchedDisk.delayNextRead((read) => process?.clock.after(rebuildMs, read))
+  }
+
+  /** Restarts a priest that {@link runsDamaged}, as an operator would. */
+  restartIfDamaged(): void {
+    if (!this.isDamagedLive) return
+    this.world.trace.log(this.world.scheduler.now, '*', `${this.name} is restarted, since its files are damaged`)
+    this.kill()
+    this.start()
   }
 
   /** Upgrades the priest to the current release for the rest of the run. */
@@ -254,17 +310,6 @@ export class PriestHost {
     if (this.latestLevel === LATEST_LEVEL || this.running === null) return
     this.kill()
     this.start()
-  }
-
-  /** Whether the law should answer this decree wrongly, which happens at most once per run. */
-  private isWrongAt(number: number): boolean {
-    const { lawError } = this.world.plan
-    if (lawError === null || this.hasAnsweredWrongly || lawError.priest !== this.name || number < lawError.from)
-      return false
-    this.hasAnsweredWrongly = true
-    const text = `the law of ${this.name} gives a wrong answer to decree ${number}`
-    this.world.trace.log(this.world.scheduler.now, '*', text)
-    return true
   }
 
   private get hasRollbackFaults(): boolean {
@@ -290,8 +335,10 @@ export class PriestHost {
       onHelloSent: (hello) => {
         // A priest that distrusts its ledger starts a new one without restarting. Its handshake then carries a new
         // birth (storage id), so check the new ledger as after a start.
-        if (monitor.helloSent(hello) !== this.ledger.birth && process === this.running?.process)
-          this.ledgerOpened(this.running)
+        const isOther = monitor.helloSent(hello) !== this.ledger.birth
+        // A priest that has received a snapshot opens its ledger again, and then finds any damage to it.
+        const isReopened = this.isDamagedLive && this.liveDamage === null && !this.ledger.isUnharmed
+        if ((isOther || isReopened) && process === this.running?.process) this.ledgerOpened(this.running)
       },
       onHelloReceived: (hello) => {
         const { birth } = this.ledger
@@ -357,29 +404,48 @@ export class PriestHost {
     this.stoppedNote.remove()
   }
 
-  /** Kills the priest and damages its ledger. @returns what was done; null if there is no ledger file to damage */
-  damage(chance: Chance): string | null {
-    this.kill()
-    this.recordLedger()
-    const damage = damagePage(this.disk, this.folder, chance)
+  /**
+   * Damages the ledger.
+   *
+   * @param isLive whether the priest keeps running, if it has its ledger open. Otherwise it is killed first.
+   * @returns what was done; null if there is no ledger file to damage
+   */
+  damage(chance: Chance, isLive: boolean): string | null {
+    if (isLive && this.hasLedgerOpen) this.liveDamage ??= new LiveDamage(this.disk, `${this.folder}/ledger`)
+    else {
+      this.kill()
+      this.recordLedger()
+    }
+    this.isDamagedLive ||= this.liveDamage !== null
+    const damage = damagePage(this.disk, this.folder, chance, this.liveDamage)
     if (damage === null) return null
     this.hasZeroedSector ||= damage.isZeroed
     // If the machine lost power since the ledger was opened, zeros in the last write batch look like an unfinished
     // write. The ledger drops that batch, which amounts to a rollback (seed 10463275).
     const isCutShort = damage.isZeroed && this.disk.bootId !== this.openedInBoot
-    if (isCutShort) this.ledgerRolledBack()
-    else this.ledger.harmed('damage')
+    if (damage.lost !== undefined) this.lostParts.add(damage.lost)
+    if (isCutShort || this.lostParts.size > 1) {
+      this.kill()
+      this.ledgerRolledBack()
+    } else this.ledger.harmed('damage')
     return damage.what
   }
 
-  /** Kills the priest and damages one of its snapshots. @returns what was done; null if there is none */
-  damageSnapshot(chance: Chance): string | null {
+  /** Like {@link damage}, for one of the priest's snapshots. */
+  damageSnapshot(chance: Chance, isLive: boolean): string | null {
     if ((this.disk.list(`${this.folder}/snapshots`) ?? []).length === 0) return null
-    this.kill()
-    this.recordLedger()
-    const what = damageSnapshot(this.disk, this.folder, chance)
+    if (isLive && this.hasLedgerOpen) this.isDamagedLive = this.isSnapshotDamagedLive = true
+    else {
+      this.kill()
+      this.recordLedger()
+    }
     this.ledger.snapshotDamaged()
-    return what
+    return damageSnapshot(this.disk, this.folder, chance)
+  }
+
+  private get hasLedgerOpen(): boolean {
+    const isChecked = this.ledger.isUnharmed || this.liveDamage !== null
+    return this.running !== null && this.isOpen && isChecked && this.disk.operationsLeft === Number.POSITIVE_INFINITY
   }
 
   /**
@@ -416,7 +482,22 @@ export class PriestHost {
 
   /** Shows the ledger to the checkers. Called before each fault that may destroy content, and at the end of the run. */
   recordLedger(): void {
-    if (this.ledger.isUnharmed) this.world.monitor.recordLedger(this.disk, this.folder, this.name)
+    const disk = this.liveDamage?.undone() ?? (this.ledger.isUnharmed ? this.disk : null)
+    if (disk !== null) this.world.monitor.recordLedger(disk, this.folder, this.name)
+  }
+
+  /** Called when the priest begins to open its ledger, at its start or later. */
+  private beforeOpening(): void {
+    this.isOpen = false
+    this.endLiveDamage()
+  }
+
+  /** Shows the checkers what the priest has written to its damaged ledger, once it has closed that ledger. */
+  private endLiveDamage(): void {
+    if (this.liveDamage === null) return
+    this.recordLedger()
+    this.liveDamage.end()
+    this.liveDamage = null
   }
 
   /**
@@ -434,7 +515,7 @@ export class PriestHost {
     const kept = header?.kept ?? null
     if (kept === null || kept.page === this.keptPage) return
     this.keptPage = kept.page
-    if (this.ledger.isUnharmed) this.recordLedger()
+    if (this.ledger.isUnharmed || this.liveDamage !== null) this.recordLedger()
     else monitor.checkLedger(this.disk, this.folder, this.name)
   }
 
@@ -489,6 +570,10 @@ export class PriestHost {
     const { running } = this
     this.running = null
     this.mayStopByItself = false
+    this.endLiveDamage()
+    if (this.isSnapshotDamagedLive) this.ledger.snapshotDamaged()
+    this.isDamagedLive = this.isSnapshotDamagedLive = false
+    this.faultyLaw?.stateEnded()
     running?.process.kill()
     running?.network.kill()
   }
@@ -499,6 +584,7 @@ export class PriestHost {
     // 23001847).
     if (running !== this.running || running.priest.status().ledgerBytes === 0) return
     this.hasZeroedSector = false
+    this.lostParts.clear()
     this.openedInBoot = this.disk.bootId
     monitor.ledgerOpened(this.disk, this.folder, this.ledger, this.name, scheduler.now)
   }
@@ -509,11 +595,16 @@ export class PriestHost {
     this.onDown()
   }
 
-  /** A priest must stop when its ledger cannot be written, and must not stop by itself for any other reason. */
+  /**
+   * A priest must stop when its ledger cannot be written, or when its law needs a decree that it cannot read. It must
+   * not stop by itself for any other reason.
+   */
   private stoppedByItself(running: RunningPriest, error: unknown): void {
     if (running !== this.running) return
     const isExpected =
-      (this.mayStopByItself || this.isDiskFull) && error instanceof ParliamentError && error.code === 'LEDGER_FAILED'
+      (this.mayStopByItself || this.isDiskFull || this.isDamagedLive) &&
+      error instanceof ParliamentError &&
+      error.code === 'LEDGER_FAILED'
     this.kill()
     if (isExpected) return this.onDown()
     // An older release refuses to run once the parliament's feature level is too high for it.
@@ -530,18 +621,41 @@ export class PriestHost {
   }
 }
 
-/** A disk that calls `beforeRename` before each rename. */
-class WatchedDisk extends SimulatedDisk {
-  private readonly beforeRename: (from: string, to: string) => void
+interface DiskWatcher {
+  readonly beforeRename: (from: string, to: string) => void
+  /** Called when the priest takes the lock of its ledger. */
+  readonly beforeOpening: () => void
+}
 
-  constructor(options: SimulatedDiskOptions, beforeRename: (from: string, to: string) => void) {
+/** A disk that reports some operations before they happen, and can delay a read. */
+class WatchedDisk extends SimulatedDisk {
+  private readonly watcher: DiskWatcher
+  private delay: ((read: () => void) => void) | null = null
+
+  constructor(options: SimulatedDiskOptions, watcher: DiskWatcher) {
     super(options)
-    this.beforeRename = beforeRename
+    this.watcher = watcher
+  }
+
+  /** Hands the end of the next read to `delay`. */
+  delayNextRead(delay: (read: () => void) => void): void {
+    this.delay = delay
+  }
+
+  override readLater(...[path, offset, length, done, into]: Parameters<Disk['readLater']>): void {
+    const { delay } = this
+    this.delay = null
+    super.readLater(path, offset, length, delay === null ? done : (...read) => delay(() => done(...read)), into)
   }
 
   override rename(from: string, to: string): void {
-    this.beforeRename(from, to)
+    this.watcher.beforeRename(from, to)
     super.rename(from, to)
+  }
+
+  override lock(path: string): (() => void) | null {
+    this.watcher.beforeOpening()
+    return super.lock(path)
   }
 }
 

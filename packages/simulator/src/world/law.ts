@@ -1,4 +1,4 @@
-import { jsonPartOf, KeyValueLaw, type Law, parseAttached } from '@paxon/law'
+import { KeyValueLaw, type Law, parseAttached } from '@paxon/law'
 import type { LargeValuesPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 
@@ -6,7 +6,6 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 const PLUS = 0x2b
 const QUESTION = 0x3f
-const SPACE = encoder.encode(' ')
 
 /** Called for each decree that a law executes. If a decree is executed twice, it is called twice. */
 export type OnExecuted = (number: number, body: Uint8Array) => void
@@ -21,22 +20,13 @@ export class SimulatedLaw implements Law {
   private readonly registers = new KeyValueLaw()
   private readonly counters = new Map<string, number>()
   private readonly onExecuted: OnExecuted
-  private readonly isWrongAt: (number: number) => boolean
 
-  /** @param isWrongAt whether to answer this decree differently from the laws of other priests */
-  constructor(onExecuted: OnExecuted, isWrongAt: (number: number) => boolean = () => false) {
+  constructor(onExecuted: OnExecuted = () => {}) {
     this.onExecuted = onExecuted
-    this.isWrongAt = isWrongAt
   }
 
   apply(decree: Uint8Array, number: number): Uint8Array {
     this.onExecuted(number, decree)
-    const answer = this.execute(decree, number)
-    // A trailing space changes the answer's digest (checksum), but not what citizens parse.
-    return this.isWrongAt(number) ? Buffer.concat([answer, SPACE]) : answer
-  }
-
-  private execute(decree: Uint8Array, number: number): Uint8Array {
     const addition = readAddition(decree)
     if (addition === null) return this.registers.apply(decree, number)
     const total = this.total(addition.counter) + addition.amount
@@ -67,17 +57,14 @@ export class SimulatedLaw implements Law {
 }
 
 /**
- * Returns the product's built-in law, which has leases and locks but not the simulator's counters. It reports applied
- * decrees, expired leases and sweeps of expired keys.
+ * Returns the product's built-in law, which has leases and locks but not the simulator's counters. It reports expired
+ * leases and sweeps of expired keys.
  */
 export function reportingKeyValueLaw(
-  onExecuted: OnExecuted,
   onExpired: (leases: readonly number[], number: number) => void,
   onSwept: (number: number) => void,
-  isWrongAt: (number: number) => boolean,
 ): KeyValueLaw {
   const law = new KeyValueLaw()
-  const apply = law.apply.bind(law)
   const expire = law.expire.bind(law)
   law.expire = (leases, number, time) => {
     const ended = expire(leases, number, time)
@@ -89,17 +76,16 @@ export function reportingKeyValueLaw(
     onSwept(number)
     return sweep(number, ...rest)
   }
-  law.apply = (decree, number, ...rest) => {
-    onExecuted(number, decree)
-    const answer = apply(decree, number, ...rest)
-    return isWrongAt(number) ? withSpace(answer) : answer
-  }
   return law
 }
 
-function withSpace(answer: Uint8Array): Uint8Array {
-  const json = jsonPartOf(answer)
-  return Buffer.concat([json, SPACE, answer.subarray(json.length)])
+/** Makes `law` report each decree that it is given, before anything that was planted in it can alter the decree. */
+export function reportDecrees(law: Law, onExecuted: OnExecuted): void {
+  const apply = law.apply.bind(law)
+  law.apply = (decree, number, ...rest) => {
+    onExecuted(number, decree)
+    return apply(decree, number, ...rest)
+  }
 }
 
 /** Encodes a write or read request for the built-in law. */

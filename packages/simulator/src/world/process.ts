@@ -239,11 +239,19 @@ export interface PeerTraffic {
   readonly onHelloReceived: (hello: Uint8Array) => void
 }
 
+/** Observes the frames on a process's connections, except those between priests. */
+export interface Tap {
+  readonly sent: (on: Connection, frame: Buffer) => void
+  readonly received?: (on: Connection, frame: Uint8Array) => void
+}
+
 /**
  * The network as seen by a process that can be paused and killed: whatever arrives goes through {@link
  * SimulatedProcess.run}.
  */
 export class ProcessNetwork implements Network {
+  /** Applies to the connections that are opened after it is set. */
+  tap: Tap | null = null
   private readonly inner: Network
   private readonly process: SimulatedProcess
   private readonly traffic: PeerTraffic | null
@@ -294,7 +302,7 @@ export class ProcessNetwork implements Network {
         const connection =
           name === 'peer' && this.traffic !== null
             ? new PeerConnection(inner, this.process, this.traffic, false)
-            : new ProcessConnection(inner, this.process, this.rewrite)
+            : new ProcessConnection(inner, this.process, this.rewrite, this.tap)
         wrapped.set(inner, connection)
         this.process.run(() => door.onConnection(connection))
       },
@@ -311,7 +319,7 @@ export class ProcessNetwork implements Network {
   private wrap(inner: Connection, door: DoorName): Connection {
     return door === 'peer' && this.traffic !== null
       ? new PeerConnection(inner, this.process, this.traffic, true)
-      : new ProcessConnection(inner, this.process, this.rewrite)
+      : new ProcessConnection(inner, this.process, this.rewrite, this.tap)
   }
 }
 
@@ -326,8 +334,10 @@ class ProcessConnection implements Connection {
   /** Whether the process has closed the connection. Later frames are dropped. */
   private isClosed = false
   private readonly rewrite: (frame: FrameParts) => FrameParts
+  private readonly tap: Tap | null
 
-  constructor(inner: Connection, process: SimulatedProcess, rewrite = withoutErrorTexts) {
+  constructor(inner: Connection, process: SimulatedProcess, rewrite = withoutErrorTexts, tap: Tap | null = null) {
+    this.tap = tap
     this.inner = inner
     this.rewrite = rewrite
     inner.onFrame = (frame) =>
@@ -349,6 +359,7 @@ class ProcessConnection implements Connection {
   }
 
   protected receive(frame: Uint8Array): void {
+    this.tap?.received?.(this, frame)
     this.onFrame(frame)
   }
 
@@ -369,7 +380,9 @@ class ProcessConnection implements Connection {
   }
 
   send(frame: FrameParts): boolean {
-    return this.inner.send(this.rewrite(frame))
+    const parts = this.rewrite(frame)
+    this.tap?.sent(this, Buffer.concat(parts))
+    return this.inner.send(parts)
   }
 
   ping(): void {

@@ -1,5 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
 import { clientSecretOf, type HolderPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import type { World } from './hosts.js'
@@ -8,7 +9,25 @@ import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.js
 export type ProgramPlan = Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'> & {
   /** The default deadline of the program's calls. */
   readonly deadlineMs?: number
+  readonly followRestore?: boolean
 }
+
+/** The plan of a program whose process has no faults. */
+export const steady = (name: string): ProgramPlan => ({
+  name,
+  at: [],
+  learn: false,
+  clockRate: 1,
+  freezeEveryMs: null,
+  freezeMs: [0, 0],
+})
+
+/** Awaits a call, and returns null if it fails with a `ParliamentError`. */
+export const attempt = <T>(call: Promise<T>): Promise<T | null> =>
+  call.catch((error: unknown) => {
+    if (error instanceof ParliamentError) return null
+    throw error
+  })
 
 /**
  * A program that uses a parliament through one citizen. Its clock may drift, and its process may be frozen at random
@@ -20,6 +39,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected readonly chance: Chance
   protected readonly process: SimulatedProcess
   protected readonly citizen: Citizen
+  protected readonly connections: ProcessNetwork
   protected isFinished = false
   private readonly network: MemoryNetwork
 
@@ -31,11 +51,13 @@ export class SimulatedProgram<P extends ProgramPlan> {
     this.process = new SimulatedProcess(world.scheduler, plan.clockRate, 0)
     world.links.addHost(plan.name)
     this.network = new MemoryNetwork(world.links.hub, plan.name)
+    this.connections = new ProcessNetwork(this.network, this.process, null)
     this.citizen = new Citizen({
       at: urls,
       learn: plan.learn,
       deadlineMs: plan.deadlineMs,
-      network: new ProcessNetwork(this.network, this.process, null),
+      followRestore: plan.followRestore,
+      network: this.connections,
       clock: this.process.clock,
       chance: chance.split('citizen').next,
       randomHex: chance.split('hex').hex,

@@ -3,7 +3,7 @@ import { DIGESTS } from '@paxon/priest'
 import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
 import { LastingFaults } from '../../src/faults/faults.js'
-import type { GrayPlan } from '../../src/faults/plan.js'
+import type { GrayPlan, Plan } from '../../src/faults/plan.js'
 import { drawPlan, simulate } from '../../src/index.js'
 import { PriestHost } from '../../src/world/hosts.js'
 import { small } from './first-failure.js'
@@ -100,6 +100,23 @@ test('the gray phase finds needless copies of digests', async () => {
     for (let copies = part[0] === DIGESTS ? 8 : 1; copies > 0; copies--) forward.call(this, to, part)
   })
   expect((await runWith({})).why).toMatch(/^priests sent \d+ bytes of digests/)
+})
+
+test('a priest that is killed again and again may exchange long hellos each time', async () => {
+  const gray = { faults: expect.arrayContaining(['killed again and again']), valueBytes: 0 }
+  const changePlan = (plan: Plan): Plan => ({ ...plan, damagesLive: false, lawError: { priest: 'gamma', from: 42 } })
+  expect(await simulate({ seed: 741_002_670, changePlan })).toMatchObject({ why: null, plan: { gray } })
+})
+
+test('the gray phase finds needless hellos', async () => {
+  const { forward } = Messenger.prototype
+  const begin = jest.spyOn(LastingFaults.prototype, 'begin')
+  let digests = 0
+  jest.spyOn(Messenger.prototype, 'forward').mockImplementation(function (this: Messenger, to, part) {
+    forward.call(this, to, part)
+    if (begin.mock.calls.length > 0 && part[0] === DIGESTS && ++digests % 5 === 0) this.reconnectAll()
+  })
+  expect((await runWith({})).why).toMatch(/^priests sent \d+ hellos/)
 })
 
 test('the gray phase finds needless copies of messages', async () => {
