@@ -107,7 +107,7 @@ export class AuditedLedgers {
     scan.addVotesTo(this.votes, read.length)
     this.promises += scan.promises
     const { durableState, findings: damage, me } = reading
-    if (reading.doubt !== null)
+    if (reading.doubt !== null && !reading.endsEarly)
       findings.add('ledger', null, `the ledger of ${name} cannot be believed: ${reading.doubt}`)
     // If the end of a ledger is damaged, its last batch is unknown.
     const lastBatch = reading.batch === 0 ? Number.POSITIVE_INFINITY : reading.batch

@@ -72,7 +72,7 @@ export class PastStore {
     const [refused] = reading.refused
     if (refused !== undefined)
       throw new ParliamentError('USAGE', `${folder} cannot be read (${refused.why}): run this as the priest's user`)
-    const doubt = reading.doubt ?? (doubted === reading.earlierDoubt ? null : doubted)
+    const doubt = (reading.endsEarly ? null : reading.doubt) ?? (doubted === reading.earlierDoubt ? null : doubted)
     if (doubt !== null) throw unusable(folder, `is damaged or in doubt (${doubt})`)
     if (founding === null) throw unusable(folder, 'belongs to no parliament yet')
     requireKeys(folder, founding.law)
@@ -92,6 +92,11 @@ export class PastStore {
     const store = new PastStore(folder, founding, reading)
     if (reading.keptFrom > 1) store.load(oldestSnapshot(disk, folder, reading), onLoaded)
     return store.beginningHere()
+  }
+
+  /** Names the missing page if the folder lacks its newest one, and so the latest writes; otherwise null. */
+  get missingEnd(): string | null {
+    return this.reading?.doubt ?? null
   }
 
   /**

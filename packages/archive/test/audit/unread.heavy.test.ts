@@ -89,3 +89,14 @@ describe.each([
     )
   })
 })
+
+test.each([1, 2, 3])('%i copies that lack the page which their priests began meanwhile are no violation', (count) => {
+  const island = longReign(110)
+  for (const name of ['alpha', 'beta', 'gamma'].slice(0, count)) {
+    const pages = `/island/${name}/ledger`
+    island.remove(`${pages}/${island.list(pages)?.findLast((file) => file.endsWith('.page'))}`)
+  }
+  const report = audit(island, '/island')
+  expect(report?.violations).toEqual([])
+  expect(report?.priests[0]?.findings).toEqual([expect.stringMatching(/\.page is missing/)])
+})

@@ -69,3 +69,14 @@ test('a ledger that its priest has put in doubt is refused, and that of a founde
   expect(() => open(diskOf({ alpha: [founded(), { type: 'Doubted', why: 'its decrees differ' }] }))).toThrow(FAILED)
   expect(open(diskOf({ alpha: [founded()] })).to).toBe(0)
 })
+
+test('a copy that lacks the page which its priest began meanwhile gives the earlier changes', () => {
+  const disk = longReign(110)
+  const whole = open(disk)
+  const all = changesIn(whole)
+  disk.remove(pagesOf(disk).at(-1) ?? '')
+  const copy = open(disk)
+  expect([whole.missingEnd, copy.missingEnd]).toEqual([null, expect.stringMatching(/\.page is missing/)])
+  expect(copy.to).toBeGreaterThan(1)
+  expect(changesIn(copy)).toEqual(all.filter(({ decree }) => decree <= copy.to))
+})

@@ -312,9 +312,10 @@ const withSeatedIncarnation = (me: Identity, { incarnation }: DurableState): Ide
 
 /** Returns the reason why the pages, even if each is intact, do not form one ledger. Null if they do form one. */
 export const doubtOfPages = (found: LedgerFolder, lastHeader: Header): string | null =>
-  newestPagesGone(found, lastHeader) ?? nextPageGone(found) ?? mixedBirths(found, lastHeader)
+  newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader) ?? nextPageGone(found)
 
-const nextPageGone = ({ lostPage }: LedgerFolder): string | null =>
+/** Detects that the last page is marked as followed by one that is not there. */
+export const nextPageGone = ({ lostPage }: LedgerFolder): string | null =>
   lostPage === null ? null : `${pageName(lostPage)} is missing, and any page after it`
 
 /**

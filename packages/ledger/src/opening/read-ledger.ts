@@ -5,7 +5,7 @@ import { applyBatch, type DecreeIndex, type DecreeRange, readRuns, type StoredRu
 import { BLOCK_BYTES, type Kept, pageName } from '../file/page.js'
 import { isIntact, readSnapshotHeader, readWhole } from '../snapshots/snapshot-file.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
-import { doubtOfPages, foldersIn, type LedgerFolders } from './opening-cases.js'
+import { doubtOfPages, foldersIn, type LedgerFolders, nextPageGone } from './opening-cases.js'
 import { readSnapshotFolder, snapshotName } from './opening-snapshots.js'
 import {
   isDoubtedFolder,
@@ -50,6 +50,11 @@ export interface LedgerReading {
    * docs/internals/LEDGER.md), or null. It ignores `Doubted` records, which show in `durableState.doubted`.
    */
   readonly doubt: string | null
+  /**
+   * Whether the only reason for `doubt` is that the newest pages are missing. The rest is then a true earlier state of
+   * the ledger. A copy of a folder looks like that too, if its priest began a page while the copy was being made.
+   */
+  readonly endsEarly: boolean
   /**
    * Why the previous ledger was discarded, if one was. `durableState.doubted` has the same text until a new `Doubted`
    * record replaces it.
@@ -261,6 +266,7 @@ export function openReading(disk: Disk, folder: string): LedgerReading | null {
     snapshots: snapshotsOf(disk, folder, me),
     durableState: state,
     doubt: null,
+    endsEarly: false,
     earlierDoubt,
     batch,
     refused: [],
@@ -403,6 +409,7 @@ function readingOf(
     snapshots: snapshotsOf(disk, folder, found.lastHeader?.me ?? null),
     durableState: state,
     doubt: isRefused ? null : doubt,
+    endsEarly: doubt !== null && doubt === nextPageGone(found),
     earlierDoubt: found.lastHeader?.doubt ?? null,
     batch: last?.batch.number ?? 0,
     findings: met.findings,

@@ -357,7 +357,11 @@ function openFolder(folder: string, progress: Progress, isArchive = false): Past
     progress.show(`loading the oldest state of ${sizeText(of)}`, bytes, of)
   progress.show('checking the ledger')
   try {
-    return PastStore.ofFolder(new NodeDisk(), folder, isArchive, onLoaded)
+    const store = PastStore.ofFolder(new NodeDisk(), folder, isArchive, onLoaded)
+    progress.clear()
+    if (store.missingEnd !== null)
+      printNote(`warning: ${folder} lacks the writes after decree ${store.to}, since ${store.missingEnd}`)
+    return store
   } finally {
     progress.clear()
   }
