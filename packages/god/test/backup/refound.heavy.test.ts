@@ -1,8 +1,18 @@
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, renameSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { encodeEnvelope, KeyValueLaw, type Law, MEMBERSHIP_LEVEL, putBody, SNAPSHOTS_LEVEL } from '@paxon/law'
+import {
+  callBody,
+  defineLaw,
+  encodeEnvelope,
+  KeyValueLaw,
+  type Law,
+  MEMBERSHIP_LEVEL,
+  putBody,
+  Refused,
+  SNAPSHOTS_LEVEL,
+} from '@paxon/law'
 import { type FileLedger, NodeDisk, openLedger, readLedger, readSnapshot } from '@paxon/ledger'
 import { type Connection, MemoryHub, MemoryNetwork, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import {
@@ -209,6 +219,16 @@ test('goes on from a snapshot, also that of a restored parliament', async () => 
   expect(beginningOf(disk, at('restored-new/alpha')).get('shape')).toEqual({ value: 'value of shape', version: 3 })
 })
 
+test('names a damaged snapshot, and uses that of another priest', async () => {
+  await restore({ file: backupOf(), dir: at('rot') })
+  const [name = ''] = readdirSync(at('rot/alpha/snapshots'))
+  const path = at(join('rot/alpha/snapshots', name))
+  writeFileSync(path, readFileSync(path).fill(0, 4_100, 4_110))
+  const { from } = await refound({ folders: [at('rot/alpha'), at('rot/beta')], dir: at('rot-new'), ...quietly() })
+  expect(from.damage).toEqual([expect.stringMatching(/alpha: the snapshot of decree \d+ cannot be read/)])
+  expect(beginningOf(disk, at('rot-new/alpha')).get('shape').value).toBe('value of shape')
+})
+
 test('also takes what a priest has put aside since its ledger was in doubt', async () => {
   const records = [voted(1, 1, ...DECREES, put(3, 'red')), passedTo(3), { type: 'Doubted', why: 'a test' } as const]
   const folder = await ledgerOf('aside', BETA, records)
@@ -245,6 +265,22 @@ describe('after a gap, decrees that have no effect are missing too:', () => {
   test('a write whose condition a missing write had made true, but none that failed before the gap', async () => {
     const decrees = [...DECREES, cas(3, 'none', 'x'), put(4, 'red'), cas(5, 'red', 'blue'), put(6, 'green')]
     expect(await missingOf('cas', decrees, 5)).toEqual([[5, 6]])
+  })
+
+  test('a command of a law of your own that is refused without a missing one', async () => {
+    const law = defineLaw({
+      name: 'door',
+      commands: {
+        unlock: (state) => state.set('unlocked', true),
+        open: (state) => {
+          if (!state.has('unlocked')) throw new Refused('it is locked')
+        },
+      },
+    })
+    const records = [voted(1, 1, ...DECREES.slice(0, 1)), voted(1, 3, petition(2, callBody('command', 'open', [])))]
+    const folder = await ledgerOf('door', BETA, records, { ...founding, law: { name: 'door', version: 1 } })
+    const { from } = await refound({ folders: [folder], dir: at('door-new'), law, ...quietly() })
+    expect(from.missing).toEqual([[2, 3]])
   })
 
   test('none if a majority shows that nothing had passed in the gap', async () => {

@@ -145,6 +145,21 @@ describe('each file is closed once, and behind what is under way on it', () => {
     expect(calls).toBe(2)
   })
 
+  test('abandoned at any step of a change of the page', () => {
+    for (let steps = 0, isSynced = false; !isSynced; steps++) {
+      const { machine, closes } = watched(32 * 1024)
+      const ledger = machine.open()
+      machine.write(ledger, ...large(1))
+      ledger.append(large(2))
+      ledger.flush()
+      for (let step = 0; step < steps; step++) machine.queue.runOne()
+      isSynced = ledger.syncingSince === null
+      ledger.abandon()
+      machine.queue.run()
+      expect([steps, new Set(closes), isLocked(machine)]).toEqual([steps, new Set([1]), false])
+    }
+  })
+
   test('abandoned while a batch waits for the file of the next page', () => {
     const { machine, closes } = watched(32 * 1024)
     const ledger = machine.open()

@@ -214,3 +214,15 @@ test("Node's disk opens a file or folder later, when there is a file descriptor"
     fs.rmSync(root, { recursive: true })
   }
 })
+
+test('a batch that begins a page reports as many syncs as it has waited for', () => {
+  const machine = new Machine(1, 16 * 1024)
+  const ledger = machine.open()
+  const reported: number[] = []
+  let waited = 0
+  ledger.onSynced = (_position, _batch, _tookMs, syncs) => reported.push(syncs, waited)
+  ledger.append([voted(1, 1, 'x'.repeat(9_000))])
+  ledger.flush()
+  while (reported.length === 0 && waited++ < 10) machine.queue.runOne()
+  expect(reported).toEqual([3, 3])
+})

@@ -1,6 +1,7 @@
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodePeerFrame } from '@paxon/wire'
 import { helloOf } from '../../../../testing/wire/builders.js'
+import { RECEIPTS_VERSION } from '../../src/peers/delivery.js'
 import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork, urlOf } from './test-network.js'
 
 const OTHER_BIRTH = birthOf('0123456789abcdef')
@@ -171,7 +172,7 @@ describe('handshake', () => {
           heard !== null && heard.birth !== hello.birth ? { code: CLOSE.WRONG_PARLIAMENT, reason: 'taken' } : null,
       })
       const first = network.rawPeer(ALPHA, 'first')
-      first.sendHello(helloOf(BETA))
+      first.sendHello(helloOf(BETA, { versions: [1, RECEIPTS_VERSION] }))
       network.settle()
       const rival = network.priest(BETA)
       rival.hello = helloOf(BETA, { birth: OTHER_BIRTH })
@@ -187,6 +188,36 @@ describe('handshake', () => {
       expect(dialler.messenger.isConnected(dialled)).toBe(false)
       network.advance(1_000)
       expect(dialler.messenger.isConnected(dialled)).toBe(true)
+    })
+
+    test('is ended at both sides if the network comes back, so that a living process dials again', () => {
+      const { network, first, rival } = withRival()
+      network.hub.cut('first', ALPHA)
+      rival.setAddresses(ALPHA)
+      network.advance(4_000)
+      network.hub.mend('first', ALPHA)
+      network.advance(1_000)
+      expect(first.closed).not.toBeNull()
+    })
+
+    test('passes its place on to a newer connection of its process, although its own ping is unanswered', () => {
+      const { network, alpha, rival } = withRival()
+      network.hub.blackhole('first', ALPHA)
+      rival.setAddresses(ALPHA)
+      network.advance(1_000)
+      network.rawPeer(ALPHA, 'again').sendHello(helloOf(BETA))
+      network.advance(10_000)
+      expect([rival.messenger.isConnected(ALPHA), alpha.news]).toEqual([false, ['met beta in', 'met beta in']])
+    })
+
+    test('still gets receipts for a long transfer', () => {
+      const { network, first, rival } = withRival()
+      rival.setAddresses(ALPHA)
+      network.advance(1_000)
+      const messages = Array.from({ length: 1_000 }, (_, number) => ask(number))
+      first.connection.send(encodePeerFrame({ messages, forwarded: [] }))
+      network.settle()
+      expect(first.received.at(-1)).toHaveLength(0)
     })
 
     test('stays while its process lives, although that sends nothing', () => {

@@ -140,7 +140,7 @@ test.each(['dead', 'cut off from all'])(
   },
 )
 
-test('a candidate waits for a slow priest that needs five syncs for its first vote, as when it begins a page', async () => {
+test('a candidate waits for a slow priest that needs six syncs for its first vote, as when it begins a page', async () => {
   // With α = 1 it presides only once the decree that it has taken over has passed.
   const island = new Island(...THREE)
   new TestGod(island, island.names, null, 1)
@@ -160,7 +160,7 @@ test('a candidate waits for a slow priest that needs five syncs for its first vo
   const [before, written] = [ballots(), write()]
   await new Promise<void>((done) => island.clock.after(50, done))
   president.kill()
-  slow.syncMs = () => (quick.log.at(-1)?.startsWith('quorum:') ? 5 * 400 : 400)
+  slow.syncMs = () => (quick.log.at(-1)?.startsWith('quorum:') ? 6 * 400 : 400)
   await written
   expect([ballots() - before, island.president.name]).toEqual([1, quick.name])
 })
