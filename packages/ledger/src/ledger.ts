@@ -124,8 +124,8 @@ export interface Ledger {
    * Called when all records up to `position` are durable.
    *
    * @param tookMs the time since writing the batch began
-   * @param syncs the minimum number of sequential fsyncs in that time: a new page needs one for its file and one for
-   * its folder
+   * @param syncs the minimum number of sequential fsyncs in that time: a new page needs one for its file, one for
+   * its folder, and one for the mark in the page before it
    */
   onSynced: (position: number, batch: number, tookMs: number, syncs: number) => void
   /**
