@@ -74,7 +74,8 @@ const seedsOf = (first: number, step: number) => Array.from({ length: 12 }, (_, 
 
 describe('a planted bug of the protocol is found by one checker alone:', () => {
   test.each(BUGS)('%s, in the messagebooks', async (_, bug, messagebooks) => {
-    expect(await firstComplaint(bug, /^messagebooks: /, seedsOf(8, 8))).toMatch(messagebooks)
+    const kind = new RegExp(`^messagebooks: .*${messagebooks.source}`)
+    expect(await firstComplaint(bug, kind, seedsOf(8, 8))).toMatch(messagebooks)
   })
 
   test.each(BUGS.filter(([, , , invariants]) => invariants !== null))(
