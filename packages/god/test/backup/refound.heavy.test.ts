@@ -226,7 +226,7 @@ test('names a damaged snapshot, and uses that of another priest', async () => {
   writeFileSync(path, readFileSync(path).fill(0, 4_100, 4_110))
   const { from } = await refound({ folders: [at('rot/alpha'), at('rot/beta')], dir: at('rot-new'), ...quietly() })
   expect(from.damage).toEqual([expect.stringMatching(/alpha: the snapshot of decree \d+ cannot be read/)])
-  expect(beginningOf(disk, at('rot-new/alpha')).get('shape').value).toBe('value of shape')
+  expect(beginningOf(disk, at('rot-new/alpha')).get('shape')).toEqual({ value: 'value of shape', version: 3 })
 })
 
 test('also takes what a priest has put aside since its ledger was in doubt', async () => {
