@@ -212,7 +212,8 @@ describe('the disk of this machine', () => {
       fs.closeSync(fd)
       return fd
     }
-    while (lowest() !== descriptor) await new Promise(setImmediate)
+    // A file of an earlier test may be closed meanwhile, and free a lower descriptor.
+    while (lowest() > descriptor) await new Promise(setImmediate)
     expect(() => disk.remove(name)).toThrow(expect.objectContaining({ code: 'ENOENT' }))
   })
 

@@ -32,7 +32,7 @@ const UNSEEN_MS_MAX = 17_000
  * After decrees or forwarded bytes are delivered, they count as in transit a little longer, so that the peer can answer
  * before they are resent. This grace period is as long as the delivery took, up to this limit.
  */
-const ANSWER_MS_MAX = 400
+const ANSWER_MS_MAX = 600
 
 export interface DeliveryOptions {
   readonly clock: Clock

@@ -39,7 +39,7 @@ test('after a long delivery the peer has time to answer', () => {
   clock.advance(2_000)
   delivery.onReceipt()
   delivery.onPong()
-  clock.advance(399)
+  clock.advance(599)
   expect(delivery.oldestSentAt).not.toBeNull()
   clock.advance(1)
   expect(delivery.oldestSentAt).toBeNull()

@@ -72,7 +72,8 @@ describe('a value of 1 MB on narrow links, with one priest away,', () => {
     other.kill()
     narrow(rate)
     one.syncMs = () => 100
-    expect(await write(MB)).toBeLessThan((1.25 * MB) / rate)
+    // The value begins a new page of the ledger, which takes three syncs.
+    expect(await write(MB)).toBeLessThan((1.05 * MB) / rate + 3 * 100)
     await write()
     expect(sent()).toBeLessThan(1.1 * MB)
     expect(ballots()).toBe(0)

@@ -143,7 +143,7 @@ export class Proposer {
     const { ballot, progress, repeatedAt } = inHand
     const { now, timing, bounds, transitOf } = this.context
     if (this.inFlight.size === 0) return repeatedAt.clear()
-    const votingMs = Math.min(timing.electionMs / 2, Math.floor(this.inFlight.bytes / COPIED_BYTES_PER_MS))
+    const votingMs = Math.min((2 * timing.electionMs) / 3, Math.floor(this.inFlight.bytes / COPIED_BYTES_PER_MS))
     for (const to of progress.keepingUp()) {
       if (progress.isStalled(to)) continue
       const transit = transitOf(to)
