@@ -202,8 +202,11 @@ class Overdue extends Error {}
 function staysWanted({ waitsFor }: RollStatus, error: unknown): unknown {
   if (!(error instanceof ParliamentError || error instanceof Overdue)) return error
   const code = error instanceof ParliamentError && ['ABORTED', 'CLOSED'].includes(error.code) ? error.code : null
-  const message = `${error.message} The change stays pending until it is made or cancelled, and waits: ${waitsFor}.`
-  return new ParliamentError(code ?? 'OUTCOME_UNKNOWN', message, 'unknown', { cause: error })
+  const fate =
+    error instanceof ParliamentError && error.code === 'WRONG_PARLIAMENT'
+      ? 'The former parliament had accepted the change, which says nothing about the roll of this one.'
+      : `The change stays pending until it is made or cancelled, and waits: ${waitsFor}.`
+  return new ParliamentError(code ?? 'OUTCOME_UNKNOWN', `${error.message} ${fate}`, 'unknown', { cause: error })
 }
 
 function namesIn(wish: RollWish): { readonly add: Name[]; readonly remove: Name[] } {

@@ -1,5 +1,6 @@
-import { lockQuestion } from '@paxon/law'
-import { type CitizenRequest, encodeReplies, encodeRollAnswer, utf8 } from '@paxon/wire'
+import { DELETED_MAX, lockQuestion } from '@paxon/law'
+import type { Name } from '@paxon/synod'
+import { type CitizenRequest, decodeRollAnswer, encodeReplies, encodeRollAnswer, utf8 } from '@paxon/wire'
 import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { Citizen, type Lease, type WriteOptions } from '../src/index.js'
@@ -180,6 +181,7 @@ describe('after a restore', () => {
       ada.expire('n', { ttlMs }),
       ada.json('j/').put('k', 1),
       ada.putAll([['k', 'v']]),
+      ada.deletePrefix('none/'),
       ada.lock('other', () => {}),
     ])
     await replace()
@@ -297,6 +299,18 @@ describe('a call stops at the switch if the former parliament has answered one o
     expect(await valueAt('second')).toBe(null)
   })
 
+  test('deletePrefix, which would delete the keys that a restore has brought back', async () => {
+    let batches = 0
+    const { world, old, next, ada, replace, valueAt } = refusing((request) => has('"j/"')(request) && ++batches > 1)
+    await world.until(ada.putAll(Array.from({ length: DELETED_MAX + 1 }, (_, n) => [`j/${n}`, 'v'] as const)))
+    next.restore(old)
+    const deleting = ada.deletePrefix('j/').catch((error) => error)
+    await world.pass(100)
+    await replace()
+    expect(await world.until(deleting)).toMatchObject({ ...REPLACED, outcome: 'unknown' })
+    expect(await valueAt('j/0')).toBe('v')
+  })
+
   test("freeLock, which would free another client's lock", async () => {
     const { world, ada, replace, inBoth, isHeld } = refusing(has('"free"'))
     const [{ token }] = await inBoth((citizen) => citizen.acquire('job'))
@@ -335,6 +349,20 @@ describe('a call stops at the switch if the former parliament has answered one o
     const alpha = await replace()
     expect(await world.until(changing)).toMatchObject(REPLACED)
     expect(alpha.asked('want')).toEqual([])
+  })
+
+  test('a change of the roll that was accepted, which is not pending in the new parliament', async () => {
+    const { world, ada, replace } = setUp((request, priest, connection) => {
+      const reply = governing(request, priest, connection)
+      if (reply?.type !== 'answer' || priest.asked('want').length === 0) return reply
+      const roll = { ...decodeRollAnswer(reply.body), wanted: [priest.name, 'delta' as Name], changedAt: reply.decree }
+      return { ...reply, body: encodeRollAnswer(roll) }
+    })
+    const changing = ada.changeRoll({ add: ['delta'] }).catch((error) => error)
+    await world.pass(150)
+    await replace()
+    const message = expect.stringMatching(/The former parliament had accepted the change/)
+    expect(await world.until(changing)).toMatchObject({ code: 'OUTCOME_UNKNOWN', message })
   })
 
   test('a change of an account', async () => {

@@ -165,15 +165,13 @@ export async function deletePrefix(
     throw badRequest('prefix is empty, which would delete all keys: see whether a variable is not set.')
   const steps = [{ deletePrefix: prefix }] as const
   const own = options?.[OWN_WRITES]
+  // Stop after a switch to another parliament. A restore may have been made to bring these very keys back.
+  const limits = restingOn({ ...limitsIn(options), lock }, [new Premise('WRONG_PARLIAMENT')])
   let deleted = 0
   try {
     for (;;) {
       if (own?.interruption) throw own.interruption
-      const { decree, results } = await transact<typeof steps, typeof steps>(
-        calls,
-        { then: steps },
-        { ...limitsIn(options), lock },
-      )
+      const { decree, results } = await transact<typeof steps, typeof steps>(calls, { then: steps }, limits)
       deleted += results[0].deleted
       if (results[0].deleted > 0) own?.decrees.push(decree)
       if (!results[0].more) return { decree, deleted }
