@@ -143,6 +143,16 @@ export const FOLLOWED_OFFSET = BLOCK_BYTES + SECTOR_BYTES
 export const FOLLOWED_MARK = Buffer.alloc(SECTOR_BYTES)
 writeFrame(FOLLOWED_MARK, 0, '{"followed":true}')
 
+/**
+ * Whether a sector has most of the nonzero bytes of {@link FOLLOWED_MARK}. So a few flipped bits neither hide a mark,
+ * which would hide the loss of the next page, nor turn the zeros in the newest page into one.
+ */
+export function isFollowedMark(sector: Uint8Array): boolean {
+  const nonzero = FOLLOWED_MARK.filter((byte) => byte !== 0)
+  const intact = FOLLOWED_MARK.filter((byte, at) => byte !== 0 && sector[at] === byte)
+  return intact.length > nonzero.length / 2
+}
+
 /** Decodes the seal at `offset`, or returns null if it is missing or damaged. */
 export function readSeal(page: Buffer, offset: number): Seal | null {
   const frame = frameAt(page, offset, Math.min(page.length, offset + SECTOR_BYTES))

@@ -13,6 +13,7 @@ import {
   FOLLOWED_MARK,
   FOLLOWED_OFFSET,
   type Header,
+  isFollowedMark,
   type Kept,
   pageName,
   pageNumber,
@@ -374,7 +375,7 @@ function summarizePage(disk: Disk, folder: string, page: number, latestFormat: n
     size,
     header: isReadable ? header : null,
     refusal: null,
-    isMarked: mark?.equals(FOLLOWED_MARK) ?? null,
+    isMarked: mark && isFollowedMark(mark),
   }
 }
 

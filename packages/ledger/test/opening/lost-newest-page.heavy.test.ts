@@ -56,6 +56,18 @@ describe('a ledger that has lost its newest page is in doubt', () => {
     expect(pagesOf(machine)).toEqual([machine.page(3)])
   })
 
+  test.each([0, 12, 173])('if a bit is also flipped at byte %i of the mark, which alone does no harm', (at) => {
+    const { machine, ledger } = founded()
+    machine.kill()
+    machine.disk.flip(machine.page(1), MARK.from + at, 1)
+    machine.write(machine.open(), promised(2))
+    expect(readLedger(machine.disk, FOLDER)).toMatchObject({ doubt: null, me: { birth: ledger.opened.me.birth } })
+    machine.loseUnsynced()
+    machine.disk.flip(machine.page(1), MARK.from + at, 1)
+    loseNewest(machine)
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
   test('if that page began at a start', () => {
     const { machine } = founded()
     machine.kill()
