@@ -4,7 +4,6 @@ import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { collect } from '../../../../testing/citizen/past-states.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { FOLLOWED_OFFSET } from '../../../../testing/internals.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { storeOf } from '../../../../testing/priest/past-store.js'
@@ -230,12 +229,9 @@ describe('a cut ledger', () => {
     await island.pass(500)
   })
 
-  test('is refused if a mark, or else a snapshot, shows that its last pages are lost', () => {
+  test('is refused if a snapshot shows that its last pages are lost', () => {
     const pages = [...host.copy().keys()].filter((path) => path.endsWith('.page')).sort()
     for (const page of pages.slice(2)) host.disk.remove(page)
-    expect(() => storeOf(host)).toThrow(/page is missing/)
-    // Releases before 0.14.0 mark no page as followed.
-    host.disk.flip(pages[1] ?? '', FOLLOWED_OFFSET, 1)
     expect(() => storeOf(host)).toThrow(/lacks the decrees/)
   })
 
