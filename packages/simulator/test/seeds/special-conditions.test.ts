@@ -1,9 +1,13 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { TIMING } from '@paxon/synod'
+import { Readmission } from '../../../synod/src/membership/readmission.js'
 import { drawPlan, type Plan, simulate } from '../../src/index.js'
+import { small } from './first-failure.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
+
+afterEach(() => jest.restoreAllMocks())
 
 const isFar = ({ links }: Plan): boolean => Object.keys(links.distanceMs).length > 0
 
@@ -40,9 +44,34 @@ test('the operator loses no priest for good that may be needed to outvote a wron
 })
 
 test('priests that have lost their ledgers are readmitted during a dispute that only they can end', async () => {
-  const lines: string[] = []
-  expect(await simulate({ seed: 92_000_189, onLine: (line) => lines.push(line) })).toMatchObject({ why: null })
-  expect(lines).toContainEqual(expect.stringMatching(/beta +holds its replies/))
+  // Two of five priests are wiped at once, and stay down until the faults end. One of the other three laws goes wrong.
+  const changePlan = (plan: Plan): Plan => ({
+    ...small(plan),
+    leases: null,
+    writers: [],
+    sharers: [],
+    olderReleaseShare: 0,
+    lawError: { priest: 'alpha', from: 10 },
+    faults: { 'wipe of two': 20 },
+    faultsFrom: 'founding',
+    faultMs: [10_000, 10_000],
+    safetyMs: 4_000,
+    mayLoseMajority: false,
+  })
+  const plans = Array.from({ length: 200 }, (_, seed) => drawPlan(seed)).filter(({ priests }) => priests.length === 5)
+  // A president usually readmits a priest before that priest can report the dispute, so it must wait here.
+  const { nextLearner } = Readmission.prototype
+  jest.spyOn(Readmission.prototype, 'nextLearner').mockImplementation(function (this: Readmission, inHand) {
+    return Reflect.get(this, 'context').now < 7_000 ? null : nextLearner.call(this, inHand)
+  })
+  // The seeds that wipe alpha itself have no dispute.
+  for (const { seed } of plans) {
+    const lines: string[] = []
+    expect(await simulate({ seed, changePlan, onLine: (line) => lines.push(line) })).toMatchObject({ seed, why: null })
+    const [untilReadmission = ''] = lines.join('\n').split('its vote back')
+    if (new Set(untilReadmission.match(/\w+ +holds its replies/g)).size === 5) return
+  }
+  throw new Error('no seed has a dispute among all five priests')
 })
 
 // Two of three priests whose laws differ rightly hold their replies, so no progress is due while the third is away.
