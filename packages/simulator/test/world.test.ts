@@ -60,6 +60,17 @@ describe('a simulated process', () => {
     expect(process.clock.now()).toBeCloseTo(22)
   })
 
+  it('has timers that follow a change of its pace', async () => {
+    const { scheduler, run } = world()
+    const process = new SimulatedProcess(scheduler, 1, 0)
+    const fired: number[] = []
+    for (const ms of [11, 20]) process.clock.after(ms, () => fired.push(Math.round(scheduler.now)))
+    scheduler.after(10, () => process.scaleClock(0.1))
+    scheduler.after(30, () => process.scaleClock(1))
+    await run(100)
+    expect(fired).toEqual([20, 38])
+  })
+
   it('catches up after a pause, in the order in which things arrived', async () => {
     const { scheduler, log, note, run } = world()
     const process = new SimulatedProcess(scheduler, 1, 0)

@@ -36,6 +36,8 @@ export class FaultyLaw {
   /** Whether only the noticing priest has sent a frame, by the frame's checksum. */
   private readonly frames = new Map<number, boolean>()
   private hasErred = false
+  /** The decree from which the law has the right value again; null before that. */
+  private overwrittenAt: number | null = null
   /** How many calls had begun when the wrong state ended; null before that. */
   private callsAtEnd: number | null = null
 
@@ -52,8 +54,7 @@ export class FaultyLaw {
     law.apply = (decree, number, ...rest) => {
       const corrupted = this.hasErred || number < this.plan.from ? null : this.corrupted(decree, number)
       const answer = apply(corrupted ?? decree, number, ...rest)
-      if (this.key !== null && this.callsAtEnd === null && operationIn(decree).key === this.key)
-        this.record(law, number)
+      if (this.key !== null && this.callsAtEnd === null) this.record(law, decree, number)
       return corrupted === null || this.plan.harms === 'a value' ? answer : withSpace(answer)
     }
   }
@@ -80,8 +81,9 @@ export class FaultyLaw {
     return this.isNoticed && this.frames.get(crc32(frame)) === true
   }
 
-  /** What the faulty law had under {@link key} as of this decree; undefined if it had not gone wrong yet. */
+  /** What the faulty law had under {@link key} as of this decree; undefined before the fault, and once it was overwritten. */
   storedAt(decree: number): Stored | undefined {
+    if (this.overwrittenAt !== null && decree >= this.overwrittenAt) return undefined
     return this.stored.findLast(({ number }) => number <= decree)
   }
 
@@ -110,8 +112,12 @@ export class FaultyLaw {
     return bytes
   }
 
-  private record(law: Law, number: number): void {
-    const { value, version } = readJson<Stored>(law.query?.(getQuestion(this.key ?? '')) ?? SPACE)
+  private record(law: Law, decree: Uint8Array, number: number): void {
+    const { op, key } = operationIn(decree)
+    if (key !== this.key) return
+    // A cas may have another result than in the other laws, so only a put or a delete makes the key right again.
+    if (this.stored.length > 0 && (op === 'put' || op === 'delete')) this.overwrittenAt ??= number
+    const { value, version } = readJson<Stored>(law.query?.(getQuestion(key)) ?? SPACE)
     this.stored.push({ number, value, version })
   }
 }

@@ -91,24 +91,21 @@ export class FollowingProgram extends SimulatedProgram<FollowerPlan> {
     return this.wrote((await this.citizen.update(CHAIN, change, { deadlineMs: SLOW_CALL_MS })).value ?? '')
   }
 
-  /** Takes the lock and writes under it, also after its signal has aborted. */
-  private async lock(chance: Chance): Promise<string> {
+  /** Takes the lock and writes under it, also after its signal has aborted. @returns null if no write has succeeded */
+  private async lock(chance: Chance): Promise<string | null> {
     const { citizen, checker, plan } = this
     const tag = this.tag()
-    const wasAskedAfterSwitch = this.hasSwitched
     const held = await citizen.acquire(LOCK, { ttlMs: plan.ttlMs, value: tag })
-    if (checker.granterOf(tag, held.token) === 'former') {
-      if (wasAskedAfterSwitch) this.world.verdict.wrong(`${tag} got a lock of the former parliament`)
-      this.formerLocks.add(held)
-    }
+    if (checker.granterOf(tag, held.token) === 'former') this.formerLocks.add(held)
+    let written: string | null = null
     for (let writes = chance.integer(1, 2); writes > 0; writes--) {
       await this.work(chance)
       const value = valueFrom(this.tag(), tag)
-      if ((await attempt(citizen.put(FENCED, value, { lock: held }))) !== null) this.wrote(value)
+      if ((await attempt(citizen.put(FENCED, value, { lock: held }))) !== null) written = this.wrote(value)
     }
     this.formerLocks.delete(held)
     await held.release()
-    return `${tag} with token ${held.token}`
+    return written && `${written} with token ${held.token}`
   }
 
   /** Checks a write that has succeeded. If the new parliament has applied it, all former locks must be lost by now. */

@@ -1,0 +1,41 @@
+import { KeyValueLaw, putBody } from '@paxon/law'
+import { FaultyLaw } from '../src/world/faulty-law.js'
+import { History, type Reply } from '../src/world/history.js'
+
+/** The law stores Xa in place of aa at decree 2, and rightly bb at decree 4. */
+function corruptedLaw() {
+  const history = new History()
+  const faulty = new FaultyLaw({ priest: 'alpha', from: 2, harms: 'a value' }, history.calls, () => {})
+  const law = new KeyValueLaw()
+  faulty.plantIn(law)
+  law.apply(putBody('k0', 'aa'), 2)
+  law.apply(putBody('k0', 'bb'), 4)
+  const read = (reply: Reply, key = 'k0') => {
+    const call = history.begin('c1', { kind: 'get', key, level: 'local' }, 0)
+    history.end(call, { kind: 'answered', reply })
+    return call
+  }
+  return { faulty, read }
+}
+
+const CORRUPTED = { decree: 3, value: 'Xa', version: 2 }
+
+test('only the wrong value that the law held as of that decree is excused', () => {
+  const { faulty, read } = corruptedLaw()
+  expect(faulty.mayHaveAnswered(read(CORRUPTED))).toBe(true)
+  expect(faulty.mayHaveAnswered(read(CORRUPTED, 'k1'))).toBe(false)
+  for (const other of [{ decree: 1 }, { decree: 4 }, { value: 'Xb' }, { version: 3 }])
+    expect(faulty.mayHaveAnswered(read({ ...CORRUPTED, ...other }))).toBe(false)
+})
+
+test('a call that begins after the priest has noticed is not excused', () => {
+  const { faulty, read } = corruptedLaw()
+  const before = read(CORRUPTED)
+  faulty.noticed()
+  expect([before, read(CORRUPTED)].map((call) => faulty.mayHaveAnswered(call))).toEqual([true, false])
+})
+
+test('a call is not excused once a put has overwritten the wrong value', () => {
+  const { faulty, read } = corruptedLaw()
+  expect(faulty.mayHaveAnswered(read({ decree: 4, value: 'bb', version: 4 }))).toBe(false)
+})
