@@ -264,6 +264,14 @@ export const PAST_FAULTS = [
     edit: ['packages/ledger/src/opening/opening-cases.ts', ' ?? nextPageGone(found)', ''],
     test: ['packages/priest/test/damaged-ledger.heavy.test.ts', 'newest ledger file is lost'],
   },
+  // One flipped bit hid the mark of a followed page, and with it the loss of the newest page.
+  {
+    name: 'flipped-mark',
+    fix: 'bbd66f6b',
+    harm: 'loses data',
+    edit: ['packages/ledger/src/opening/read-pages.ts', 'isFollowedMark(mark)', 'mark.equals(FOLLOWED_MARK)'],
+    test: ['packages/ledger/test/opening/lost-newest-page.heavy.test.ts', 'a bit is also flipped'],
+  },
   // While its founding was being synced, a priest accepted peers of another parliament, and then voted in both.
   {
     name: 'two-parliaments',
