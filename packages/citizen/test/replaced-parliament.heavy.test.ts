@@ -524,8 +524,8 @@ describe('after a new founding, where equal numbers mean other things,', () => {
 })
 
 test.each([
-  ['a restore', ['old', undefined]],
-  ['a new founding', ['old', undefined, 'new']],
+  ['a restore', ['old', null]],
+  ['a new founding', ['old', null, 'new']],
 ])("after %s, leaders tells this client's lost term from another's with the same numbers", async (how, expected) => {
   // A priest serves a watch from its own state, so that is faster than an answer from a majority.
   const { world, old, next, ada, replace, inBoth } = setUp((request, priest, connection) => {
@@ -542,10 +542,32 @@ test.each([
   if (how === 'a restore') next.restore(old)
   const shown: unknown[] = []
   void (async () => {
-    for await (const leader of ada.leaders('chief')) shown.push(leader?.value)
+    for await (const leader of ada.leaders('chief')) shown.push(leader?.value ?? null)
   })()
   await world.pass(100)
   await replace()
   await world.pass(5_000)
   expect(shown).toEqual(expected)
+})
+
+test('without a switch, leaders does not show a term that this client has lost, although its watch lags', async () => {
+  let repeatState = () => {}
+  const { world, old, ada } = setUp((request, priest, connection) => {
+    if (request.type !== 'watch') return serving(request, priest, connection)
+    const body = old.inquire(lockQuestion('chief'))
+    repeatState = () => connection.send(encodeReplies([{ type: 'state', id: request.id, decree: old.number, body }]))
+    repeatState()
+    return null
+  })
+  const held = await world.until(ada.acquire('chief', { value: 'ada' }))
+  const shown: unknown[] = []
+  void (async () => {
+    for await (const leader of ada.leaders('chief')) shown.push(leader?.value ?? null)
+  })()
+  await world.pass(100)
+  old.expire(...(await world.until(ada.lockStatus('chief'))).holders.map(({ lease }) => lease))
+  while (!held.signal.aborted) await world.pass(100)
+  repeatState()
+  await world.pass(100)
+  expect(shown).toEqual(['ada', null])
 })

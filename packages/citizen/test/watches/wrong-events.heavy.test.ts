@@ -126,6 +126,8 @@ test.each(['a pause', 'the checksum of a restarted peer'])(
         if (event.kind !== 'seen') watched.push(event.kind === 'state' ? 'state' : event.changes[0]?.value)
     })()
     await island.until(() => watched.length > 0)
+    // This call would make the streams of the HTTP door start over.
+    const onWrongEvents = jest.spyOn(memberOf(gamma).options, 'onWrongEvents')
     island.delayMs = (from, to) => (from === 'alpha' && to === 'gamma' ? 700 : 0)
     for (const count of ['1', '2', '3']) await done(writer.put('count', count))
     if (news === 'a pause') void writer.pauseLaw()
@@ -137,6 +139,7 @@ test.each(['a pause', 'the checksum of a restarted peer'])(
     await island.until(() => gamma.status.law?.state === 'rebuilding')
     await island.pass(8_000)
     expect(watched).toEqual(['state', '1', '2', '3'])
+    expect(onWrongEvents).not.toHaveBeenCalled()
     reader.close()
   },
 )

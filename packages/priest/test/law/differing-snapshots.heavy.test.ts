@@ -51,6 +51,7 @@ async function changedWithoutGamma(how: 'is down' | 'is cut off' | 'loses its di
   return {
     start,
     gamma,
+    pause: () => done(citizen.pauseLaw()),
     resume: () => done(citizen.resumeLaw()),
     /** Pays bob, and lets all priests compare a snapshot. */
     async payAndSave() {
@@ -126,6 +127,16 @@ test('resuming a running law during a deploy of another layout stops no priest',
   const { start, resume, payAndSave, balances } = await changedWithoutGamma('is down')
   await start(Fee, 'gamma')
   for (const name of ['alpha', 'beta']) await start(Reversed, name)
+  await resume()
+  await payAndSave()
+  expect(await balances()).toEqual([9, 9, 9])
+})
+
+test('a pause that is called off during a deploy of another layout stops no priest', async () => {
+  const { start, pause, resume, payAndSave, balances } = await changedWithoutGamma('is down')
+  await start(Fee, 'gamma')
+  await start(Reversed, 'gamma')
+  await pause()
   await resume()
   await payAndSave()
   expect(await balances()).toEqual([9, 9, 9])
