@@ -463,4 +463,16 @@ export const PAST_FAULTS = [
     ],
     test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'a page of typed keys does not go on'],
   },
+  // `deletePrefix` went on in a restored parliament, and counted the keys of both.
+  {
+    name: 'delete-across-restore',
+    fix: '4f40e9da',
+    harm: 'wrong answer',
+    edit: [
+      'packages/citizen/src/keys/put-all-and-delete-prefix.ts',
+      "lock }, [new Premise('WRONG_PARLIAMENT')])",
+      'lock }, [])',
+    ],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'which would delete the keys that a restore'],
+  },
 ]
