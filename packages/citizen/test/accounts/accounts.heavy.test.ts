@@ -157,7 +157,7 @@ describe('access', () => {
       1,
       { entry: 'billing', secret: 'other', isConnected: true },
     ])
-    expect(await toldTo(fresh)).toEqual([undefined, undefined])
+    expect(await toldTo(fresh)).toStrictEqual([undefined, undefined])
     setSecrets([])
     await done(fresh.put('billing/a', '4'))
     expect(await failed(old.get('billing/a', SOON))).toEqual(said('WRONG_SECRET', 'none'))

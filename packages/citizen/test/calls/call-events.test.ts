@@ -103,7 +103,7 @@ test('what a citizen does in the background runs in the context of no caller', a
         resolve()
       }),
     )
-  expect([ofWork, await changed, ...contexts]).toEqual(['ada', undefined, undefined, undefined])
+  expect([ofWork, await changed, ...contexts]).toStrictEqual(['ada', undefined, undefined, undefined])
   await held.release()
   caller.disable()
 })

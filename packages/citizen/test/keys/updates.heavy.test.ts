@@ -271,7 +271,7 @@ describe('a chain of updates', () => {
     )
     expect(await world.until(valuesOf(burst(citizen, 2)))).toEqual(['1', '2'])
     const named = alpha.asked('petition').map(({ body }) => /"after":(\d+)/.exec(Buffer.from(body).toString())?.[1])
-    expect(named).toEqual([undefined, '1', '0', undefined])
+    expect(named).toStrictEqual([undefined, '1', '0', undefined])
   })
 
   test.each(['FORBIDDEN', 'BAD_REQUEST'] as const)(

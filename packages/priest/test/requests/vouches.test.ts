@@ -27,7 +27,7 @@ test('a follower does not vouch for a renewal', () => {
   bench.raise()
   bench.ask({ ...RENEWAL, vouch: [1, 'beta'] })
   bench.hearsNow(BETA.name)
-  expect(vouchesOf(bench)).toEqual([undefined])
+  expect(vouchesOf(bench)).toStrictEqual([undefined])
 })
 
 test('the president takes a vouch only for its own read, not for a renewal, and not from a citizen', () => {
