@@ -76,7 +76,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   // Count by the promises, because `status.ballot` is null at every priest during an election.
   const round = () => Math.max(...legislators.map(({ status }) => Number(status?.promised?.[0] ?? 0)))
   const starts = () => legislators.reduce((sum, host) => sum + host.starts, 0)
-  const before = { round: round(), starts: starts(), bytes: links.bytesBetweenPriests }
+  const before = { at: scheduler.now, round: round(), starts: starts(), bytes: links.bytesBetweenPriests }
   const traffic = { digestBytes: 0, hellos: 0, helloBytes: 0 }
   monitor.traffic = traffic
   const lasting = new LastingFaults(world, legislators, chance)
@@ -94,10 +94,18 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   monitor.traffic = null
   const { digestBytes, hellos, helloBytes } = traffic
   const bytes = links.bytesBetweenPriests - before.bytes - digestBytes - helloBytes
+  // A priest that has fallen behind and receives a snapshot closes its connections while it opens its ledger again.
+  const closedMs = legislators
+    .flatMap(({ reopenings }) => reopenings)
+    .map(({ from, to }) => (to ?? scheduler.now) - Math.max(from, before.at))
+    .filter((ms) => ms > 0)
   // A partly received value is lost with its connection, so each reconnect may resend the whole value.
-  const returns = starts() - before.starts + lasting.reconnections
+  const returns = starts() - before.starts + lasting.reconnections + closedMs.length
   const bytesMax = allowed.bytes(ballots) + returns * plan.valueBytes
-  const hellosMax = allowed.hellos(returns)
+  const hellosMax = allowed.hellos(
+    returns,
+    closedMs.reduce((sum, ms) => sum + ms, 0),
+  )
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)
@@ -132,8 +140,10 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
     phaseMs,
     ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0) + handovers,
     digestBytes: Math.ceil(priestCount * (priestCount - 1) * DIGEST_BYTES_PER_MS * phaseMs),
-    hellos: (returns: number) =>
-      Math.ceil((priestCount - 1) * (HELLOS_PER_RETURN * (returns + 1) + absent * HELLOS_PER_MS * phaseMs)),
+    hellos: (returns: number, closedMs: number) =>
+      Math.ceil(
+        (priestCount - 1) * (HELLOS_PER_RETURN * (returns + 1) + HELLOS_PER_MS * (absent * phaseMs + closedMs)),
+      ),
     bytes: (ballots: number) =>
       Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
   }

@@ -92,6 +92,8 @@ export class PriestHost {
   /** The law to use at the next start, in a run with deploys. */
   deployed: DefinedLaw | null = null
   starts = 0
+  /** When the running priest has opened its ledger again, as after receiving a snapshot. `to` is null until it is open. */
+  readonly reopenings: { readonly from: number; to: number | null }[] = []
   /** The damage to the ledger that the running priest has open; null if there is none. */
   private liveDamage: LiveDamage | null = null
   /** Whether the priest has finished opening its ledger. */
@@ -134,7 +136,10 @@ export class PriestHost {
     )
     this.log = traceLog(world, plan.name, (fields) => {
       office.logged(fields)
-      if (fields.event === 'entered') this.isOpen = true
+      if (fields.event === 'entered') {
+        this.isOpen = true
+        this.reopeningEnds()
+      }
       if (fields.event === 'law rebuilt') this.rebuildBegins()
       this.onLogged(fields.event)
     })
@@ -488,8 +493,14 @@ export class PriestHost {
 
   /** Called when the priest begins to open its ledger, at its start or later. */
   private beforeOpening(): void {
+    if (this.isOpen) this.reopenings.push({ from: this.world.scheduler.now, to: null })
     this.isOpen = false
     this.endLiveDamage()
+  }
+
+  private reopeningEnds(): void {
+    const last = this.reopenings.at(-1)
+    if (last !== undefined) last.to ??= this.world.scheduler.now
   }
 
   /** Shows the checkers what the priest has written to its damaged ledger, once it has closed that ledger. */
@@ -570,6 +581,7 @@ export class PriestHost {
     const { running } = this
     this.running = null
     this.mayStopByItself = false
+    this.reopeningEnds()
     this.endLiveDamage()
     if (this.isSnapshotDamagedLive) this.ledger.snapshotDamaged()
     this.isDamagedLive = this.isSnapshotDamagedLive = false

@@ -108,6 +108,13 @@ test('a priest that is killed again and again may exchange long hellos each time
   expect(await simulate({ seed: 741_002_670, changePlan })).toMatchObject({ why: null, plan: { gray } })
 })
 
+test('a priest that receives a snapshot is dialled again while its slow disk reopens the ledger', async () => {
+  const lines: string[] = []
+  const outcome = await simulate({ seed: 910_000_380, changePlan: (plan) => plan, onLine: (line) => lines.push(line) })
+  expect(outcome).toMatchObject({ why: null, plan: { gray: { faults: [] } } })
+  expect(lines.join('\n')).toMatch(/gray failures begin.*received the snapshot.*absent \(no connection\)/s)
+})
+
 test('the gray phase finds needless hellos', async () => {
   const { forward } = Messenger.prototype
   const begin = jest.spyOn(LastingFaults.prototype, 'begin')
