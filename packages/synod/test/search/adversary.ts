@@ -47,6 +47,8 @@ export class Adversary {
   private readonly heldShare: number
   /** The probability that a link has lost its messages when it is released, as after a broken connection. */
   private readonly lostShare: number
+  /** The probability that a single message is lost, which leaves a gap between its neighbours. */
+  private readonly gapShare: number
   /** Messages of these types stay on their links, and others overtake them. */
   private lateTypes: readonly LetterType[] = []
   /** How many more steps the lull lasts, unless a strike ends it. */
@@ -66,6 +68,7 @@ export class Adversary {
     this.burstShare = chance.pick([0, 0.7, 0.95])
     this.heldShare = chance.logBetween(0.1, 0.5)
     this.lostShare = chance.pick([0, 0.3, 0.7])
+    this.gapShare = chance.happens(0.3) ? chance.logBetween(0.05, 0.4) : 0
     const mayChangeRoll = run.setup.spares > 0 || run.setup.hasLedgerFaults
     this.changes = [
       { weight: 1, make: () => this.hold(chance.pick(this.channels), chance.happens(this.heldShare)) },
@@ -130,6 +133,8 @@ export class Adversary {
   private readonly isOnTime = ({ message }: Letter): boolean => !this.lateTypes.includes(message.type)
 
   private serve({ kind, priest, peer, letters }: Channel): void {
+    if (kind === 'deliver' && this.lullSteps === 0 && this.chance.happens(this.gapShare))
+      return this.run.act('lose', priest.index, peer.index, 1)
     const how = kind === 'apply' ? this.chance.below(2) : 0
     const type = kind === 'deliver' ? letters.find(this.isOnTime)?.message.type : undefined
     this.run.act(kind, priest.index, peer.index, how, type)

@@ -16,7 +16,7 @@ export class Disturbances {
   private readonly togetherShare: number
   /** The share of disturbances that hit the priest that has last reached a turning point. */
   private readonly aimedShare: number
-  /** The probability that a request follows at once when a president has done some work. */
+  /** The probability that a request follows at once when a president has done some work or was disturbed. */
   private readonly probeShare: number
   /** The share of writes that all have the same bytes. */
   private readonly anonymousShare: number
@@ -49,8 +49,7 @@ export class Disturbances {
       start: always(0.5, 5),
       ail: maybe(0.1, 1, 0.2),
       wipe: ofLedger(0.05, 0.5),
-      damage: ofLedger(0.05, 0.5),
-      decay: ofLedger(0.05, 0.5, 0.25),
+      damage: ofLedger(0.1, 1, 0.6),
       'put back': ofLedger(0.05, 0.5, 0.25),
       cut: ofLedger(0.2, 2),
     }
@@ -92,15 +91,17 @@ export class Disturbances {
         return this.start(anyone)
       case 'crash':
       case 'wipe':
-      case 'damage':
       case 'put back':
         run.act(kind, anyone.index, anyone.index, chance.below(3))
         return chance.happens(0.5) ? this.start(anyone) : undefined
+      case 'damage':
+        return this.damage(anyone)
       case 'deliver':
       case 'repeat':
         return this.deliverOutOfTurn(kind, run.world.priest(peer), anyone)
       default:
-        return run.act(kind, anyone.index, peer, chance.below(3))
+        run.act(kind, anyone.index, peer, chance.below(3))
+        return this.probe(anyone)
     }
   }
 
@@ -146,6 +147,15 @@ export class Disturbances {
     if (types.length === 0) return
     const type = chance.pick([...new Set(types)])
     run.act(kind, to.index, from.index, chance.below(types.filter((other) => other === type).length), type)
+  }
+
+  /** A disk that has lost one decree often loses more, also after its priest has started again. */
+  private damage(priest: Priest): void {
+    const { run, chance } = this
+    do {
+      run.act(priest.isRunning && chance.happens(0.5) ? 'decay' : 'damage', priest.index, priest.index, chance.below(4))
+      if (chance.happens(0.5)) this.start(priest)
+    } while (chance.happens(0.5))
   }
 
   private start({ isRunning, index }: Priest): void {

@@ -51,7 +51,7 @@ export class Guarantees {
   private readonly inquiries = new Map<Tag, OpenInquiry>()
   /** The decrees of all petitions: the number as which each has passed, `refused`, or null while that is open. */
   private readonly fates = new Map<Decree, number | 'refused' | null>()
-  /** For each core: the serial number of the newest message that it has received from each ledger. */
+  /** For each core: the serial number of the newest promise, vote, vouch or heartbeat answer from each ledger. */
   private readonly newest = new Map<LegislatorCore, Map<Birth, number>>()
   private passedTo = 0
   lastTag = 0

@@ -37,7 +37,8 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
     firstLevel,
     latestLevel: firstLevel + (chance.happens(0.25) ? 1 : 0),
     lastResorts: chance.happens(0.1) ? 1 : 0,
-    hasSlowLaws: chance.happens(0.25),
+    // A law that lags matters most when it has to tell the core of a new roll.
+    hasSlowLaws: chance.happens(hasRollChanges ? 0.5 : 0.25),
     hasLongTurns: chance.happens(0.25),
     hasStepChecks,
   }

@@ -17,7 +17,7 @@ import {
 import { MemoryLedger } from '../support/memory-ledger.js'
 import type { Watcher } from '../support/watcher.js'
 import type { Guarantees, Moment } from './guarantees.js'
-import type { Setup } from './schedule.js'
+import { type Setup, speaksAsVoter } from './schedule.js'
 
 /** A message on its way. Besides those of the core, priests send each other forwarded reads and snapshots. */
 export interface Letter {
@@ -160,7 +160,7 @@ export class Priest {
 
   receive({ from, serial, message }: Letter): void {
     const { guarantees, watcher, tell } = this.world
-    guarantees.received(this.core, from.birth, serial)
+    if (speaksAsVoter(message.type)) guarantees.received(this.core, from.birth, serial)
     if (message.type === 'Snapshot') return this.skipAhead(from, message.decrees)
     if (message.type === 'Read') {
       const tag = guarantees.inquiry(this.core, message.asked)

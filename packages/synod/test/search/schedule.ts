@@ -52,6 +52,10 @@ export interface Act {
 
 export type LetterType = Message['type'] | 'Read' | 'Snapshot'
 
+/** Whether such a message tells its receiver that the sender has promised no higher ballot. */
+export const speaksAsVoter = (type: LetterType): boolean =>
+  type === 'LastVote' || type === 'Voted' || type === 'BeatAnswer' || type === 'Read'
+
 export type ActKind =
   // Work that is waiting.
   /** A message from `peer` arrives: the oldest, or one that overtakes `how` others. */

@@ -1,4 +1,4 @@
-import { type Ballot, compareBallots, type Effects, type Event } from '../../src/index.js'
+import { type Ballot, compareBallots, type Effects, type Event, lastOf, type Message } from '../../src/index.js'
 import type { Priest } from './priest.js'
 import type { World } from './world.js'
 
@@ -18,16 +18,35 @@ export function reportSituations(world: World, report: (situation: number) => vo
 }
 
 /** What a priest is, and what happens to it. */
-function causeOf({ guarantees }: World, { core, role, isInDoubt }: Priest, event: Event): number {
+function causeOf({ guarantees }: World, priest: Priest, event: Event): number {
+  const { core, role, isInDoubt } = priest
   let hash = mix(codeOf(event.type === 'Received' ? event.message.type : event.type), codeOf(role))
   if (event.type === 'Received' && 'ballot' in event.message) {
     hash = mix(hash, order(event.message.ballot, core.nextBal))
     if (role !== 'follower') hash = mix(hash, order(event.message.ballot, core.lastTried))
   }
+  if (event.type === 'Received') hash = mix(hash, shapeOf(event.message, priest))
   if (role !== 'follower') hash = mix(hash, order(core.lastTried, core.nextBal))
   hash = mix(mix(hash, guarantees.hasPetitions(core)), guarantees.hasInquiries(core))
   hash = mix(mix(hash, isInDoubt), core.missingAfter < core.passedTo)
-  return mix(mix(mix(hash, core.isBehind), core.learnerReason !== null), core.roll !== core.latestRoll)
+  return mix(mix(mix(hash, core.isBehind), core.learnerReason !== null), stageOfRoll(priest))
+}
+
+/** Whether a message with decrees is only a part of its answer, and whether it shows or leaves a gap. */
+function shapeOf(message: Message, { core }: Priest): number {
+  if (message.type === 'BeginBallot' || message.type === 'Page')
+    return Number(message.from > core.passedTo + 1 + [...core.decreesAbove(core.passedTo, message.from - 1)].length)
+  if (message.type !== 'LastVote') return 0
+  const runs = [...message.votes, ...message.passed]
+  const end = message.to ?? Math.max(0, ...runs.map(lastOf))
+  const reported = runs.reduce((sum, { decrees }) => sum + decrees.length, 0)
+  return mix(mix(0, message.to !== null), reported < end - Math.max(message.from - 1, message.passedTo))
+}
+
+/** How far a change of the roll has come: in the priest's law, and in the decrees that it knows to have passed. */
+function stageOfRoll({ core, law }: Priest): number {
+  if (core.roll === core.latestRoll) return law.plan.isSettled ? 0 : 1
+  return core.rollsAfter(core.passedTo + 1).length > 0 ? 2 : 3
 }
 
 /** Adds what the priest has done. */

@@ -1,9 +1,11 @@
 import { want } from '../../../../testing/synod/roll-law.js'
 import {
   type Ballot,
+  type Birth,
   birthOf,
   type Effects,
   type Event,
+  holdsDecree,
   ISLAND_NAMES,
   type Name,
   type Seat,
@@ -12,7 +14,7 @@ import {
 import { Watcher } from '../support/watcher.js'
 import { Guarantees, type Moment } from './guarantees.js'
 import { type Letter, Priest, type Surroundings } from './priest.js'
-import type { Act, LetterType, Setup } from './schedule.js'
+import { type Act, type LetterType, type Setup, speaksAsVoter } from './schedule.js'
 
 /** The messages from one priest to another, or to itself. */
 export interface Link {
@@ -21,6 +23,9 @@ export interface Link {
   /** Those that have arrived or were lost. The network may still deliver a copy of them. */
   readonly past: Letter[]
 }
+
+/** A priest that handles more messages of its own in a row is taken to be in an endless loop. */
+const OWN_LETTERS_MAX = 1_000
 
 /** Priests and the links between them. Nothing happens here except through an act. An act throws if a check fails. */
 export class World implements Surroundings {
@@ -38,6 +43,8 @@ export class World implements Surroundings {
   readonly cases = new Set<string>()
   private readonly links: readonly Link[]
   private letters = 0
+  /** The ledgers that were replaced by old copies. Peers expose each at its next start, so none may vote again. */
+  private readonly oldCopies = new Set<Birth>()
 
   constructor(setup: Setup, tell: Surroundings['tell'] = null) {
     this.setup = setup
@@ -75,6 +82,8 @@ export class World implements Surroundings {
 
   send(from: Priest, to: Name, message: Letter['message']): void {
     const { me } = from.core
+    if (this.oldCopies.has(me.birth) && speaksAsVoter(message.type))
+      throw new Error(`OLD COPY: ${me.name} sends ${message.type}, although its ledger may have forgotten a promise`)
     if (message.type !== 'Read' && message.type !== 'Snapshot') this.watcher.said(me, message)
     this.link(from, this.priest(ISLAND_NAMES.indexOf(to))).letters.push({ from: me, serial: ++this.letters, message })
   }
@@ -202,7 +211,10 @@ export class World implements Surroundings {
 
   private hearItself(priest: Priest): void {
     const { letters } = this.link(priest, priest)
-    while (priest.isRunning && letters.length > 0) this.deliver(priest, priest, undefined, 0)
+    for (let count = 0; priest.isRunning && letters.length > 0; count++) {
+      if (count > OWN_LETTERS_MAX) throw new Error(`ENDLESS: ${priest.name} does not stop sending messages to itself`)
+      this.deliver(priest, priest, undefined, 0)
+    }
   }
 
   private forward(priest: Priest): void {
@@ -265,10 +277,14 @@ export class World implements Surroundings {
   private damage(priest: Priest, back: number, stops: boolean): void {
     const { state, snapshot } = priest.ledger
     const number = state.writtenTo - back
-    if (number <= snapshot.length || state.holes.length > 0) return
+    if (number <= snapshot.length || !holdsDecree(state, number)) return
     if (stops) priest.stop()
     this.tell?.(`the ledger of ${priest.name} loses decree ${number}`)
-    priest.ledger.lose({ from: number, to: number })
+    const before = state.holes.find(({ to }) => to === number - 1)
+    const behind = state.holes.find(({ from }) => from === number + 1)
+    const others = state.holes.filter((hole) => hole !== before && hole !== behind)
+    const hole = { from: before?.from ?? number, to: behind?.to ?? number }
+    priest.ledger.lose(...[...others, hole].sort((a, b) => a.from - b.from))
   }
 
   private putBack(priest: Priest, back: number): void {
@@ -278,6 +294,7 @@ export class World implements Surroundings {
     priest.stop()
     this.tell?.(`the ledger of ${priest.name} is replaced by a copy from after batch ${batch}`)
     priest.ledger.putBack(batch)
+    this.oldCopies.add(priest.ledger.birth)
   }
 }
 
