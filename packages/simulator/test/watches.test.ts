@@ -1,5 +1,6 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { deleteBody, encodeEnvelope, LATEST_LEVEL, putBody } from '@paxon/law'
+import { HistoryChecker } from '../src/checkers/history.js'
 import { checkWatches } from '../src/checkers/watches.js'
 import { Verdict } from '../src/outcome.js'
 
@@ -75,6 +76,28 @@ test('a watcher that is told everything in order is not complained about', () =>
   expect(complaint(state(1), change(2, 'x'), seen(3), change(4, 'y'), change(5, null), seen(6))).toBeNull()
   expect(complaint(state(1), state(6))).toBeNull()
   expect(complaint()).toBeNull()
+})
+
+test.each([
+  [3, /^$/],
+  [2, /each history has the changes after decree 2/],
+])('a skip after decree 2 is judged when a priest cannot read decree %i', (number, why) => {
+  const verdict = new Verdict(() => {})
+  const histories = new HistoryChecker(verdict)
+  histories.logged('alpha', { event: 'unreadable', why: `decree ${number} cannot be read from 00000002.page` })
+  const events = [state(2, 'x'), state(4, 'y')]
+  const unreadableTo = new Map(events.map((event) => [event, histories.unreadableTo]))
+  const watched = {
+    name: 'w1',
+    prefix: 'a/',
+    events,
+    correctedFrom: null,
+    warned: null,
+    lostTo: new Map(),
+    unreadableTo,
+  }
+  checkWatches([watched], DECREES, LATEST_LEVEL, verdict)
+  expect(verdict.why ?? '').toMatch(why)
 })
 
 test.each<[string, WatchEvent[], RegExp]>([

@@ -7,6 +7,8 @@ import type { Verdict } from '../outcome.js'
  * has, unless the history after it already fills the priest's retention limit.
  */
 export class HistoryChecker {
+  /** The highest decree that a priest has found damaged in its ledger. Its status does not show that loss. */
+  unreadableTo = 0
   private readonly verdict: Verdict
   private readonly keptBytes: number
   private readonly shortOfRoom: string | null
@@ -33,7 +35,9 @@ export class HistoryChecker {
     return this.lost
   }
 
-  logged(who: string, { event, number, historyBytes }: Readonly<Record<string, unknown>>): void {
+  logged(who: string, { event, number, historyBytes, why }: Readonly<Record<string, unknown>>): void {
+    if (event === 'unreadable')
+      this.unreadableTo = Math.max(this.unreadableTo, Number(/^decree (\d+)/.exec(String(why))?.[1] ?? 0))
     if (event === 'in doubt' || event === 'snapshot received') this.look()
     if (event !== 'fetches snapshot' || typeof number !== 'number') return
     const lostTo = this.look()

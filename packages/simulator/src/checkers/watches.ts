@@ -29,6 +29,8 @@ export interface Watched {
    * history had lost by then.
    */
   readonly lostTo: ReadonlyMap<WatchEvent, number>
+  /** Likewise, the highest decree that any priest had found damaged in its ledger. */
+  readonly unreadableTo?: ReadonlyMap<WatchEvent, number>
 }
 
 /** Maps each key to its version and value, or to null if it was deleted. */
@@ -39,7 +41,8 @@ type Entries = ReadonlyMap<string, string | null>
  * change may be missing, repeated or out of order.
  *
  * A further `state` event skips changes. That is allowed only if some priest's change history had lost the first
- * skipped decree. A snapshot must also lie in the skipped range, because a history always begins at one.
+ * skipped decree. A snapshot must also lie in the skipped range, because a history always begins at one. A skip is also
+ * allowed if some priest could not read a decree that the watch still needed.
  *
  * An event may show what a faulty law had under its corrupted key. If the watch was still at that priest when the priest
  * noticed, a `state` event must follow, and it must be right.
@@ -89,7 +92,7 @@ interface Truth {
 
 /** Returns what is wrong with a watcher's events, or null. */
 function complaintOf(
-  { events, prefix, correctedFrom, warned, lostTo }: Watched,
+  { events, prefix, correctedFrom, warned, lostTo, unreadableTo }: Watched,
   { changed, states, saves }: Truth,
   faulty: Faulty | null,
 ): string | null {
@@ -111,7 +114,9 @@ function complaintOf(
     if (event.kind === 'state') {
       const after = toldTo
       const maySkip =
-        after === null || (after < (lostTo.get(event) ?? 0) && saves.some((saved) => saved > after && saved <= decree))
+        after === null ||
+        after < (unreadableTo?.get(event) ?? 0) ||
+        (after < (lostTo.get(event) ?? 0) && saves.some((saved) => saved > after && saved <= decree))
       if (!maySkip && index < (correctedFrom ?? events.length))
         return `the state as of decree ${decree}, although each history has the changes after decree ${after}`
       if (event.first) state = new Map()

@@ -16,6 +16,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
   readonly prefix = ''
   readonly events: WatchEvent[] = []
   readonly lostTo = new Map<WatchEvent, number>()
+  readonly unreadableTo = new Map<WatchEvent, number>()
   correctedFrom: number | null = null
   warned: Span | null = null
   /** The connection on which the watch was last requested, and how many events had arrived by then. */
@@ -85,7 +86,10 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     for await (const event of events) {
       if (this.world.faultyLaw?.isNoticed) this.correctedFrom ??= this.events.length
       this.events.push(event)
-      if (event.kind === 'state') this.lostTo.set(event, this.world.histories.look())
+      if (event.kind === 'state') {
+        this.lostTo.set(event, this.world.histories.look())
+        this.unreadableTo.set(event, this.world.histories.unreadableTo)
+      }
       // Occasionally restart the watch, but not after the faults have ended. Each restart resends the backlog, which on
       // a slow link could use up the time allowed for catching up.
       if (!this.chance.happens(RESTART_SHARE) || this.isFinished || this.awaitsState) continue
