@@ -76,4 +76,42 @@ export const PLANTED_BUGS = [
     name: 'unsynced-promise',
     edit: [`${SYNOD}/voter.ts`, 'this.context.sendAfterSync(from.name, page)', 'this.context.send(from.name, page)'],
   },
+  // A president counts its own vote before it is synced.
+  {
+    name: 'own-vote-before-sync',
+    edit: [
+      `${SYNOD}/president/proposals.ts`,
+      'context.sendAfterSync(context.me.name,',
+      'context.send(context.me.name,',
+    ],
+  },
+  // A decree that was lost to damage is recovered from the LastVotes of a minority.
+  {
+    name: 'lost-decree-from-minority',
+    edit: [B3, 'roll.isMajority(quorum) ? lastVotes.chooseByB3(', 'true ? lastVotes.chooseByB3('],
+  },
+  // A priest that fetches a decree takes its own vote for that number as passed, whatever it was for.
+  {
+    name: 'learns-own-vote',
+    edit: [LOG, 'range !== undefined && sameDecree(range.value.decree, decree)', 'range !== undefined'],
+  },
+  // A priest that cannot read a decree from its own ledger never asks a peer for it.
+  { name: 'unreadable-own-page', edit: [`${SYNOD}/decrees/catching-up.ts`, ' && this.unreadable !== after + 1', ''] },
+  // A priest vouches although it may have forgotten a promise.
+  {
+    name: 'vouch-of-doubted',
+    edit: [`${SYNOD}/legislator.ts`, 'return this.participation.mayVote() ? ballot : null', 'return ballot'],
+  },
+  // Any ledger with the right name counts for a seat.
+  { name: 'seat-by-name', edit: [`${SYNOD}/membership/rolls-in-force.ts`, ' || seat.birth !== who.birth', ''] },
+  // A restart forgets that the ledger is in doubt.
+  {
+    name: 'doubt-is-not-written',
+    edit: [`${SYNOD}/membership/own-seat.ts`, "this.context.write({ type: 'Doubted', why })", ''],
+  },
+  // Petitions do not wait for the president's own raise of the feature level.
+  {
+    name: 'write-behind-own-raise',
+    edit: [`${SYNOD}/membership/roll-decrees.ts`, 'inHand.boundTo = inHand.nextNumber', ''],
+  },
 ]
