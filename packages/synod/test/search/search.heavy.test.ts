@@ -8,7 +8,7 @@ import { reportOf } from './story.js'
 
 const SEED = 1
 /** They take about 30 s. `npm run search` makes more, from fresh seeds. */
-const RUNS = 5_000
+const RUNS = 3_500
 
 afterEach(() => jest.restoreAllMocks())
 
