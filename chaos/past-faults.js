@@ -334,7 +334,7 @@ export const PAST_FAULTS = [
   },
   // `atomically` returned a state that was made of the reads of two parliaments.
   {
-    name: 'two-parliaments',
+    name: 'torn-read-across-restore',
     fix: '1cb526de',
     harm: 'wrong answer',
     edit: [

@@ -1,15 +1,19 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { stripVTControlCharacters } from 'node:util'
+import { parseArgs, stripVTControlCharacters } from 'node:util'
 import { EditedCopy } from './edited-copy.js'
 import { PAST_FAULTS } from './past-faults.js'
+import { SAFETY_RULES } from './safety-rules/index.js'
 
 /**
  * Shows what the tests catch: ./scripts/test-system past-faults [NAME…]
  *
  * In a copy of the checkout, the tests of past-faults.js must first pass. Then each fault is put back in turn, and its
  * test must fail. If the fault loses data or gives a wrong answer, that test must also belong to the gate.
+ *
+ * ./scripts/test-system safety-rules [NAME…] does the same for the rules of docs/internals/SAFETY.md: it takes out each
+ * rule in turn, and a test of the gate must fail.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The parts of the gate. Each suite of jest runs in the part of its name. */
@@ -17,13 +21,16 @@ const GATE = /^gate='(.*)'$/m.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8'))[
 /** These tests run the bundles. The others read the sources. */
 const NEEDS_BUILD = /^packages\/(?:parliament|chamber)\/test\/(?:processes|browser|upgrades)\//
 
-const names = process.argv.slice(2)
-const known = PAST_FAULTS.map(({ name }) => name)
+const { values, positionals: names } = parseArgs({ options: { rules: { type: 'boolean' } }, allowPositionals: true })
+const [script, table] = values.rules
+  ? ['safety-rules', SAFETY_RULES.map((rule) => ({ harm: 'wrong answer', ...rule }))]
+  : ['past-faults', PAST_FAULTS]
+const known = table.map(({ name }) => name)
 if (names.some((name) => !known.includes(name))) {
-  console.error(`Usage: ./scripts/test-system past-faults [NAME…], where the names are: ${known.join(' ')}`)
+  console.error(`Usage: ./scripts/test-system ${script} [NAME…], where the names are: ${known.join(' ')}`)
   process.exit(2)
 }
-const faults = PAST_FAULTS.filter(({ name }) => names.length === 0 || names.includes(name))
+const faults = table.filter(({ name }) => names.length === 0 || names.includes(name))
 
 const copy = new EditedCopy()
 const node = (...args) => copy.run(process.execPath, ...args)

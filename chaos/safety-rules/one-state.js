@@ -1,0 +1,2 @@
+/** @type {readonly import('./entries.js').SafetyRule[]} */
+export const ONE_STATE = []
