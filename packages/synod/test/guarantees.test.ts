@@ -1,6 +1,7 @@
 import { chanceOf } from '../../../testing/chance.js'
+import type { Message } from '../src/index.js'
 import { Chamber } from './support/chamber.js'
-import { beat, late, laterRollOvertakes, presidedOver } from './support/scenarios.js'
+import { beat, late, laterRollOvertakes, pass, presidedOver } from './support/scenarios.js'
 
 // In each of these schedules, one guard of the core stands between a client and a wrong answer. The tests assert what
 // the client sees, and the chamber's watcher throws if priests disagree.
@@ -175,4 +176,65 @@ test('a write is applied at the level for which it was encoded, although a pries
   chamber.petition('alpha', `x for level ${chamber.level('alpha')}`)
   chamber.settleAll()
   expect(chamber.law('alpha')).toEqual(['olive-day', 'raise 2'])
+})
+
+test('a write survives a follower that is asked twice for its vote and stops before its sync', () => {
+  const chamber = presidedOver()
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  for (const keep of [true, false]) chamber.deliver('alpha', 'beta', 'BeginBallot', { keep })
+  chamber.deliverAll('beta', 'alpha', 'Voted')
+  const seen = chamber.law('alpha')
+  chamber.crash('beta')
+  chamber.restart('beta')
+  chamber.drop(null, null)
+  chamber.install('gamma', ['beta'])
+  expect(chamber.law('gamma').slice(0, seen.length)).toEqual(seen)
+})
+
+test('a read is current although a follower once answered the deposed president with a stalled disk', () => {
+  const chamber = presidedOver()
+  chamber.tick('beta', { stalledMs: chamber.timing.electionMs })
+  beat(chamber, 'alpha', 'beta')
+  chamber.tick('beta')
+  chamber.drop(null, null)
+  chamber.install('gamma', ['beta'])
+  const x = answerBy(chamber, 'gamma', 'beta', 'x')
+  const read = chamber.inquire('alpha')
+  expect(chamber.confirmed.get(read) ?? x).toBeGreaterThanOrEqual(x)
+})
+
+test('writes pass after the president is removed from the roll, although it keeps running', () => {
+  const chamber = presidedOver({ changesRoll: true })
+  chamber.petition('alpha', 'want 0 beta gamma')
+  expect(chamber.live(10_000, chanceOf(1), () => chamber.core('alpha').isRemoved)).toBe(true)
+  expect(pass(chamber, 'x', chanceOf(1))).toBe(true)
+})
+
+test('once a change of the roll is settled, a majority of the new roll needs none of the removed priests', () => {
+  let losesPages = true
+  const loses = ({ type }: Message) => losesPages && type === 'Page'
+  const chamber = presidedOver({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, changesRoll: true, loses })
+  const others = chamber.names.slice(1)
+  chamber.petition('alpha', 'want 0 alpha beta gamma')
+  chamber.settleAll()
+  for (let i = 0; i < 9 && chamber.letters('alpha', null, 'BeginBallot').length === 0; i++)
+    beat(chamber, 'alpha', ...others)
+  // Decrees that are repeated pass one by one. All vote for 3, which changes the roll, but beta and gamma miss 4, the
+  // last decree of the old roll.
+  for (const voters of [others, ['delta', 'epsilon']]) {
+    chamber.drop('alpha', null, 'BeginBallot')
+    chamber.wait(1)
+    beat(chamber, 'alpha', ...others)
+    chamber.vote('alpha', ...voters)
+  }
+  chamber.drop(null, null)
+  expect(['alpha', 'beta', 'gamma'].map((name) => chamber.core(name).passedTo)).toEqual([4, 3, 3])
+  const isSettled = () => chamber.law('alpha').includes('settle 3')
+  chamber.live(300, chanceOf(1), isSettled)
+  losesPages = false
+  expect(chamber.live(10_000, chanceOf(1), isSettled)).toBe(true)
+  for (const name of ['alpha', 'delta', 'epsilon']) chamber.crash(name)
+  chamber.drop(null, null)
+  expect(pass(chamber, 'x', chanceOf(1))).toBe(true)
 })

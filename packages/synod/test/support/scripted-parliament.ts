@@ -1,4 +1,4 @@
-import { RollLaw, raise, readmission } from '../../../../testing/synod/roll-law.js'
+import { RollLaw, raise, readmission, rollStep } from '../../../../testing/synod/roll-law.js'
 import { decreeOf, Transcript } from '../../../../testing/synod/transcript.js'
 import {
   type Bounds,
@@ -55,6 +55,8 @@ export interface ScriptedOptions {
   readonly slowLaw?: boolean
   /** The highest feature level that the programs support; the parliament begins at 1. Default: 1. */
   readonly latestLevel?: number
+  /** A president carries out the change of the roll that a decree `want` asks for. */
+  readonly changesRoll?: boolean
   /** The priests that are marked as a last resort. */
   readonly lastResorts?: readonly string[]
   /** No transcript is made, for runs that only the watcher checks. */
@@ -280,7 +282,8 @@ export class ScriptedParliament {
     const { law } = this.priest(name)
     const upTo = law.decrees.length
     if (this.options.slowLaw === true) this.transcript.tell(() => `the law of ${name} reaches ${upTo}`)
-    this.step(name, { type: 'Applied', upTo, rolls: law.rolls.slice(1), level: law.level })
+    const plan = this.options.changesRoll === true ? law.plan : null
+    this.step(name, { type: 'Applied', upTo, rolls: law.rolls.slice(1), level: law.level, plan })
   }
 
   // What can be looked at.
@@ -413,6 +416,7 @@ export class ScriptedParliament {
       lawAt: held.length,
       rolls,
       encodeReadmission: readmission,
+      ...(this.options.changesRoll === true ? { rollChanges: { plan: law.plan, encode: rollStep } } : {}),
       featureLevel: { now: law.level, latest, encodeRaise: raise },
       now: this.now,
       timing: this.timing,
