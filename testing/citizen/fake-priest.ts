@@ -43,7 +43,9 @@ export class FakeParliament {
     this.id = id
   }
 
-  /** Takes the present state of `old`, as a restore from a backup does: without sessions, and with far higher numbers. */
+  /**
+   * Takes the present state of `old`, as a restore from a backup does: without sessions, and with far higher numbers.
+   */
   restore(old: FakeParliament): void {
     this.#book.restore(firstStateOf(old.#book.snapshot(), { number: 1.8e9 * 2 ** 21, seats: [] }).snapshot)
   }

@@ -22,7 +22,8 @@ export async function setLawMode({ status, call }: BackupCalls, law: LawMode): P
 
 /**
  * Puts the law into a mode, at most once. These requests have no session, so each names the decree as of which it was
- * made, and has no effect after any later `amend`. A newer decree is named only if no earlier attempt has had an effect.
+ * made, and has no effect after any later `amend`. A newer decree is named only if no earlier attempt has had an
+ * effect.
  */
 async function amend(call: BackupCalls['call'], law: LawMode): Promise<Answer> {
   for (;;) {

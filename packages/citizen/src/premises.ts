@@ -1,8 +1,8 @@
 import { type Outcome, ParliamentError } from '@paxon/wire'
 
-// With `followRestore`, a citizen can switch to another parliament. Decree numbers, versions, tokens and lease ids of the
-// former one may mean something else there. So a request that rests on any of them carries a `Premise`, and is not sent
-// once that is void. "A change of the parliament" in docs/internals/ARCHITECTURE.md lists who carries which.
+// With `followRestore`, a citizen can switch to another parliament. Decree numbers, versions, tokens and lease ids of
+// the former one may mean something else there. So a request that rests on any of them carries a `Premise`, and is not
+// sent once that is void. "A change of the parliament" in docs/internals/ARCHITECTURE.md lists who carries which.
 
 /** A span of time in which certain numbers keep their meaning. Only `LastSeen` ends one. */
 export interface Era {
@@ -13,8 +13,9 @@ export interface Eras {
   /** Ends at each switch to another parliament. */
   readonly parliament: Era
   /**
-   * Ends at a switch to a newly founded parliament, which gives out the same numbers again. It outlasts a restore, after
-   * which a version or a lease id means the same as before, or nothing, unless the backup is from another founding.
+   * Ends at a switch to a newly founded parliament, which gives out the same numbers again. It outlasts a restore,
+   * after which a version or a lease id means the same as before, or nothing, unless the backup is from another
+   * founding.
    */
   readonly lineage: Era
 }
@@ -46,7 +47,9 @@ export class Premise {
   }
 }
 
-/** The key under which options, locks and leases keep their premises. It is a symbol, so that programs cannot set it. */
+/**
+ * The key under which options, locks and leases keep their premises. It is a symbol, so that programs cannot set it.
+ */
 export const PREMISES = Symbol('what the request rests on')
 
 export type Premises = readonly Premise[] | undefined

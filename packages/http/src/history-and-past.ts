@@ -69,7 +69,9 @@ export class Readings {
     return this.counted('pastsMax', request, () => this.write(request, own, { after: 0, relaying, linesAt }))
   }
 
-  /** A local read can fail before the priest has seen its keys, so its error proves nothing about the caller's rights. */
+  /**
+   * A local read can fail before the priest has seen its keys, so its error proves nothing about the caller's rights.
+   */
   private relayingFor(caller: Citizen, what: Watched, options: HistoryOptions | PastOptions): Relaying {
     return async (peers, work) => {
       await tryOut(caller, what, options)
@@ -106,7 +108,9 @@ export class Readings {
     }
   }
 
-  /** Streams `lines`. The HTTP status is sent only with the first line, so that a refused read gets its error's status. */
+  /**
+   * Streams `lines`. The HTTP status is sent only with the first line, so that a refused read gets its error's status.
+   */
   private async write(request: OpenRequest, lines: Lines, elsewhere?: Elsewhere): Promise<void> {
     let hasBegun = false
     const write = (line: object) => {

@@ -46,8 +46,8 @@ class Stream {
   }
 
   /**
-   * Withdraws the events after decree `rightTo`. The reader may leave before this priest can send the right state. So it
-   * gets a cursor at once with which any priest sends the state.
+   * Withdraws the events after decree `rightTo`. The reader may leave before this priest can send the right state. So
+   * it gets a cursor at once with which any priest sends the state.
    */
   withdrawAfter(rightTo: number): void {
     if (this.decree <= rightTo || this.request.signal.aborted) return

@@ -130,8 +130,8 @@ export class Priest {
    */
   private loadedAt: number | null = null
   /**
-   * Why the ledger with this birth is an old copy, by a handshake that arrived while there was no protocol core. The core
-   * must learn that before it votes, even if that peer is gone by then, or the ledger was reopened for a snapshot.
+   * Why the ledger with this birth is an old copy, by a handshake that arrived while there was no protocol core. The
+   * core must learn that before it votes, even if that peer is gone by then, or the ledger was reopened for a snapshot.
    */
   private rollbackNoticed: { readonly birth: Identity['birth']; readonly why: string } | null = null
   /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */

@@ -20,7 +20,8 @@ const SMALL_BYTES_PER_MS = 17
 const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
 /**
  * The hellos (handshakes) allowed between each peer and a priest that restarts or is reconnected. Two connections need
- * four, and some are dialled twice. A hello grows with the ledgers that its sender remembers, so its bytes have no bound.
+ * four, and some are dialled twice. A hello grows with the ledgers that its sender remembers, so its bytes have no
+ * bound.
  */
 const HELLOS_PER_RETURN = 10
 /** The hellos allowed from each peer to an absent priest, which accepts connections only to close them. */
@@ -36,7 +37,8 @@ export interface GraySite {
 
 /**
  * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if writes
- * pause too long, too many ballots are tried, or the priests send too many bytes or hellos. `allowanceOf` computes these bounds.
+ * pause too long, too many ballots are tried, or the priests send too many bytes or hellos. `allowanceOf` computes
+ * these bounds.
  */
 export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
   const { scheduler, links, monitor, verdict, trace } = world

@@ -130,7 +130,9 @@ export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
 export const simulateRestore = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfPrograms }), 'runRestore')
 
-/** Runs a seed's machines while presidents are deposed again and again, even if {@link simulate} would skip that run. */
+/**
+ * Runs a seed's machines while presidents are deposed again and again, even if {@link simulate} would skip that run.
+ */
 export function simulateDuels(options: RunOptions): Promise<Outcome> {
   const kind = duelKindOf(options.seed)
   const [planOfClients, run] =
@@ -512,7 +514,8 @@ class SeedRun {
 
   /**
    * Checks that decrees pass while priests still run whose files were damaged under them, and then restarts those. An
-   * intact priest must apply the decrees too, since a damaged president could answer for a while although nobody follows.
+   * intact priest must apply the decrees too, since a damaged president could answer for a while although nobody
+   * follows.
    */
   private async toleratesLiveDamage(): Promise<boolean> {
     const damaged = this.hosts.filter(({ runsDamaged }) => runsDamaged)

@@ -142,8 +142,8 @@ export interface BeatAnswer {
   readonly lawBehind: number
   readonly batch: number
   /**
-   * The durable commit index: the `heldTo` that the sender would recover after a crash. Sent only while a roll change is
-   * not yet settled.
+   * The durable commit index: the `heldTo` that the sender would recover after a crash. Sent only while a roll change
+   * is not yet settled.
    */
   readonly durableTo?: number
   /**

@@ -57,7 +57,9 @@ const topicSchema = () =>
   ])
 export type Topic = z.infer<ReturnType<typeof topicSchema>>
 
-/** The answer to a `save` request whose `after` is outdated, and whose call has certainly not paused or resumed the law. */
+/**
+ * The answer to a `save` request whose `after` is outdated, and whose call has certainly not paused or resumed the law.
+ */
 export const ASK_AGAIN = 'again'
 
 export const LEVELS = ['linearizable', 'decree', 'at-least', 'local'] as const
@@ -421,7 +423,8 @@ const makeStatusSchema = () =>
         .optional(),
     }).optional(),
     /**
-     * All decrees up to here have passed and are in the synced ledger. Older releases omit this and the next two fields.
+     * All decrees up to here have passed and are in the synced ledger. Older releases omit this and the next two
+     * fields.
      */
     held: numberSchema.optional(),
     /** The current voting members. `present` is whether this priest sees the member as up and voting. */
@@ -595,8 +598,8 @@ const replySchema = () =>
      * Progress report: this connection's started watches have been sent all events up to `decree`, except the watches
      * listed in `behind`. A priest that has lost contact with the president does not send this.
      *
-     * With `wrong`, it reports no progress: the priest's law has gone wrong, so these watches may have got wrong events,
-     * and must not resume from their positions. Citizens up to 0.13.0 ignore that field.
+     * With `wrong`, it reports no progress: the priest's law has gone wrong, so these watches may have got wrong
+     * events, and must not resume from their positions. Citizens up to 0.13.0 ignore that field.
      */
     object({
       type: z.literal('seen'),

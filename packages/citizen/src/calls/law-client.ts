@@ -44,8 +44,8 @@ export class NamedCalls {
   readonly #end: OrderlyEnd
   readonly #search: SearchOptions
   /**
-   * Names that the law of each parliament is known to have. Failed checks are not cached, since an upgraded law may gain
-   * names.
+   * Names that the law of each parliament is known to have. Failed checks are not cached, since an upgraded law may
+   * gain names.
    */
   readonly #checked = new WeakMap<Era, Record<CallKind, Set<string>>>()
   /**

@@ -268,8 +268,8 @@ export class PendingCalls implements LinkOwner {
 
   /**
    * Switches to another parliament, as after a restore. Writes that were already sent fail instead of being retried:
-   * the backup may include their effect, and a retry would then apply them twice. Calls that rest on the former parliament
-   * fail now too, so that those which begin again stay ahead of the program's later calls.
+   * the backup may include their effect, and a retry would then apply them twice. Calls that rest on the former
+   * parliament fail now too, so that those which begin again stay ahead of the program's later calls.
    */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null

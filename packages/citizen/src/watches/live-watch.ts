@@ -68,7 +68,8 @@ const STARTS_OVER = {
   'changes are lost': { unread: 'stay', next: 'it has arrived' },
   /**
    * The priest sends a full state without being asked. Up to 0.13.0 it does so after rebuilding its law, when earlier
-   * events may have been wrong. For a mirror or a lock, it also does so if the state is cheaper to send than the changes.
+   * events may have been wrong. For a mirror or a lock, it also does so if the state is cheaper to send than the
+   * changes.
    */
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
   /** The priest has discarded the remaining pages of a large state, or is unreachable. */

@@ -487,9 +487,9 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Ends leases that were not renewed. One decree has a budget, the work of deleting `DELETED_MAX` keys. A lease ends as
-   * a whole, so the last one may exceed it. Within that budget the decree also grants freed locks and deletes the keys
-   * of ended leases, including those left by earlier decrees.
+   * Ends leases that were not renewed. One decree has a budget, the work of deleting `DELETED_MAX` keys. A lease ends
+   * as a whole, so the last one may exceed it. Within that budget the decree also grants freed locks and deletes the
+   * keys of ended leases, including those left by earlier decrees.
    * @returns the leases that this call ended
    */
   expire(leases: readonly number[], number: number, time: number): readonly number[] {

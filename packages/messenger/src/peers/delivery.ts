@@ -95,8 +95,8 @@ export class Delivery {
   }
 
   /**
-   * Must be called after each flush of the send queue. A send queue pings only here: a ping sent earlier could overtake queued
-   * data, and its pong would falsely confirm that data.
+   * Must be called after each flush of the send queue. A send queue pings only here: a ping sent earlier could overtake
+   * queued data, and its pong would falsely confirm that data.
    */
   flushed(bytes: number): void {
     const { unpinged, options } = this

@@ -250,7 +250,8 @@ export class Amendments {
         .map(({ birth }) => birth)
     if (past.base >= pausedAt)
       return [...(loadedAt >= pausedAt ? [me] : []), ...birthsOf(({ ownLaw }) => (ownLaw?.loadedAt ?? 0) >= pausedAt)]
-    // `atPause` has a restarted peer if this priest applied the pause late. Such a peer cannot have applied the pause too.
+    // `atPause` has a restarted peer if this priest applied the pause late. Such a peer cannot have applied the pause
+    // too.
     const hasPassedPause = ({ birth, life, ownLaw }: PeerHello) =>
       this.atPause.lives.has(life) &&
       ownLaw !== undefined &&

@@ -330,8 +330,8 @@ export function lawNotDeterministic(
 }
 
 /**
- * The error for a request whose decree `number` has passed, but which the law did not execute. An earlier attempt of the
- * request may have been executed.
+ * The error for a request whose decree `number` has passed, but which the law did not execute. An earlier attempt of
+ * the request may have been executed.
  */
 export function notExecuted(
   kind: Exclude<DecreeOutcome['kind'], 'answered' | 'unanswered' | 'session'>,

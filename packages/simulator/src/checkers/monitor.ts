@@ -55,8 +55,8 @@ export class Monitor {
   readonly rollback: RollbackChecker
   readonly snapshots: SnapshotChecker
   /**
-   * While this is set, it counts the digest (checksum) lists and the hellos (handshakes) that priests send. That is slow,
-   * since every frame must be decoded.
+   * While this is set, it counts the digest (checksum) lists and the hellos (handshakes) that priests send. That is
+   * slow, since every frame must be decoded.
    */
   traffic: { digestBytes: number; hellos: number; helloBytes: number } | null = null
   /**

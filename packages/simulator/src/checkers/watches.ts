@@ -44,8 +44,8 @@ type Entries = ReadonlyMap<string, string | null>
  * skipped decree. A snapshot must also lie in the skipped range, because a history always begins at one. A skip is also
  * allowed if some priest could not read a decree that the watch still needed.
  *
- * An event may show what a faulty law had under its corrupted key. If the watch was still at that priest when the priest
- * noticed, a `state` event must follow, and it must be right.
+ * An event may show what a faulty law had under its corrupted key. If the watch was still at that priest when the
+ * priest noticed, a `state` event must follow, and it must be right.
  */
 export function checkWatches(
   watched: readonly Watched[],

@@ -108,7 +108,9 @@ const VITAL_BYTES = 400
 /** The offset of the sector that marks a page as followed by another. */
 const MARK_OFFSET = 4_608
 const FLIPS_MAX = 3
-/** The share of the damage under a running priest that hits its last vote, whose decree others are most likely to lack. */
+/**
+ * The share of the damage under a running priest that hits its last vote, whose decree others are most likely to lack.
+ */
 const LAST_VOTE_SHARE = 1 / 2
 
 export interface Damage {

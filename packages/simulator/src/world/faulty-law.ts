@@ -81,7 +81,10 @@ export class FaultyLaw {
     return this.isNoticed && this.frames.get(crc32(frame)) === true
   }
 
-  /** What the faulty law had under {@link key} as of this decree; undefined before the fault, and once it was overwritten. */
+  /**
+   * What the faulty law had under {@link key} as of this decree; undefined before the fault, and once it was
+   * overwritten.
+   */
   storedAt(decree: number): Stored | undefined {
     if (this.overwrittenAt !== null && decree >= this.overwrittenAt) return undefined
     return this.stored.findLast(({ number }) => number <= decree)

@@ -92,7 +92,9 @@ export class PriestHost {
   /** The law to use at the next start, in a run with deploys. */
   deployed: DefinedLaw | null = null
   starts = 0
-  /** When the running priest has opened its ledger again, as after receiving a snapshot. `to` is null until it is open. */
+  /**
+   * When the running priest has opened its ledger again, as after receiving a snapshot. `to` is null until it is open.
+   */
   readonly reopenings: { readonly from: number; to: number | null }[] = []
   /** The damage to the ledger that the running priest has open; null if there is none. */
   private liveDamage: LiveDamage | null = null

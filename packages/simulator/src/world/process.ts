@@ -79,8 +79,8 @@ export class SimulatedProcess {
   }
 
   /**
-   * Converts a duration on this process's clock to virtual time. Once the pace has changed, rounding can let a timer fire
-   * just before its time, and the process would then set it again for ever. So such timers are a microsecond late.
+   * Converts a duration on this process's clock to virtual time. Once the pace has changed, rounding can let a timer
+   * fire just before its time, and the process would then set it again for ever. So such timers are a microsecond late.
    */
   private virtualMs(ms: number): number {
     return ms / this.pace.rate + (ms > 0 && this.pace.since > 0 ? 0.001 : 0)

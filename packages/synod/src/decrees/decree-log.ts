@@ -51,8 +51,8 @@ export class DecreeLog {
   knownTo: number
   /**
    * Called on learning that `decree` has passed in another's ballot for the numbers `from` to `to`, before they count
-   * as passed here. Every path except {@link pass} calls it, so that this priest's own ballot knows which numbers it has
-   * lost.
+   * as passed here. Every path except {@link pass} calls it, so that this priest's own ballot knows which numbers it
+   * has lost.
    */
   onLearnt: (decree: Decree, from: number, to: number) => void = () => {}
 

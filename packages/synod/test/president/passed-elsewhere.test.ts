@@ -94,7 +94,8 @@ test('a president learns from a commit index that its next number has passed, an
     chamber.settle(name)
   }
 
-  // Alpha passes x as number 2, which only it knows. It is elected again, and only beta votes for its olive-day, number 3.
+  // Alpha passes x as number 2, which only it knows. It is elected again, and only beta votes for its olive-day, number
+  // 3.
   chamber.install('alpha', ['beta', ...rest])
   chamber.petition('alpha', 'x')
   chamber.vote('alpha', 'beta', ...rest)

@@ -139,7 +139,9 @@ export class Disturbances {
     else if (able.length > 0) run.act(kind, chance.pick(able).index, peer, how)
   }
 
-  /** Delivers a message that is not the next one, or an old one. Rare types of message are chosen as often as others. */
+  /**
+   * Delivers a message that is not the next one, or an old one. Rare types of message are chosen as often as others.
+   */
   private deliverOutOfTurn(kind: 'deliver' | 'repeat', from: Priest, to: Priest): void {
     const { run, chance } = this
     const { letters, past } = run.world.link(from, to)

@@ -41,8 +41,8 @@ interface OpenInquiry {
 }
 
 /**
- * Checks what citizens rely on, and throws if it does not hold. The {@link Watcher} checks the rest: agreement, and that
- * passed decrees and sent promises are durable.
+ * Checks what citizens rely on, and throws if it does not hold. The {@link Watcher} checks the rest: agreement, and
+ * that passed decrees and sent promises are durable.
  */
 export class Guarantees {
   private readonly watcher: Watcher
@@ -64,7 +64,9 @@ export class Guarantees {
 
   // Requests.
 
-  /** Returns a new petition for this core. Its decree is `p` and its tag, unless one is given that others may have too. */
+  /**
+   * Returns a new petition for this core. Its decree is `p` and its tag, unless one is given that others may have too.
+   */
   petition(core: LegislatorCore, level: number | null, shared?: Decree): Petition {
     const tag = ++this.lastTag
     const decree = shared ?? numbered(tag)
@@ -138,7 +140,8 @@ export class Guarantees {
 
   /**
    * A read is current, and not just by luck. So its priest must have heard from a majority since the read came, and
-   * that majority must not have promised a higher ballot before. Otherwise another president could have passed a decree.
+   * that majority must not have promised a higher ballot before. Otherwise another president could have passed a
+   * decree.
    */
   private confirmed(core: LegislatorCore, tag: Tag, atLeast: number): void {
     const { me, lastTried } = core

@@ -44,8 +44,8 @@ export interface Surroundings {
 }
 
 /**
- * A real `LegislatorCore` with a clock of its own, a ledger in memory and a small law. It carries out the core's effects
- * as `priest/src/loop.ts` does, but a sync ends and the law applies decrees only when the schedule says so.
+ * A real `LegislatorCore` with a clock of its own, a ledger in memory and a small law. It carries out the core's
+ * effects as `priest/src/loop.ts` does, but a sync ends and the law applies decrees only when the schedule says so.
  */
 export class Priest {
   readonly index: number

@@ -38,7 +38,10 @@ interface Priest {
   present: boolean
   /** Messages and pages to send once the ledger is durable up to a position. */
   held: { readonly position: number; readonly act: () => void }[]
-  /** Has the passed decrees, which its ledger gives in pages. The core hears of them by {@link ScriptedParliament.apply}. */
+  /**
+   * Has the passed decrees, which its ledger gives in pages. The core hears of them by
+   * {@link ScriptedParliament.apply}.
+   */
   law: RollLaw
   /** Tags of petitions that were proposed, by number. Each is answered when the law carries out that number. */
   readonly waiting: Map<number, number>
