@@ -109,6 +109,15 @@ export const PLANTED_BUGS = [
     name: 'doubt-is-not-written',
     edit: [`${SYNOD}/membership/own-seat.ts`, "this.context.write({ type: 'Doubted', why })", ''],
   },
+  // A change of the roll is settled before the new roll has synced that the old roll's decrees have passed.
+  {
+    name: 'settle-before-sync',
+    edit: [
+      `${SYNOD}/membership/roll-change.ts`,
+      'if (!this.progress.isDurableAtMajority(from - 1, roll, log.durableTo)) return null',
+      '',
+    ],
+  },
   // Petitions do not wait for the president's own raise of the feature level.
   {
     name: 'write-behind-own-raise',

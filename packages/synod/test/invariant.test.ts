@@ -97,7 +97,7 @@ interface Internals {
   readonly log: DecreeLog
   readonly context: LegislatorContext
   readonly president: { readonly inHand: BallotInHand }
-  readonly inquiries: { readonly rounds: [object] }
+  readonly inquiries: { readonly rounds: [object]; checkInvariants(): void }
 }
 
 /** Each row damages the state of a president that has x in flight and a read waiting, and then lets it take a step. */
@@ -116,6 +116,7 @@ test.each<[rule: string, damage: (core: Internals) => unknown]>([
   ['has not used', ({ log }) => [log.recordVotes(run(3, 'y'), ballot(1), 0), log.pass(3, 3)]],
   ['where it knows the roll', ({ president }) => Object.assign(president.inHand, { nextNumber: 1_000_000 })],
   ['a heartbeat that was sent', ({ inquiries }) => Object.assign(inquiries.rounds[0], { beat: 1_000 })],
+  ['an empty buffer', ({ log }) => [Reflect.get(log, 'entries').clear(), Object.assign(log, { entryBytes: 1 })]],
   ['a read waits only', ({ inquiries }) => Object.assign(inquiries.rounds[0], { atLeast: 9 })],
 ])('the checks after a step find a state that breaks the rule: %s', (rule, damage) => {
   const chamber = presidedOver()
@@ -124,4 +125,18 @@ test.each<[rule: string, damage: (core: Internals) => unknown]>([
   const core = chamber.core('alpha')
   damage(core as unknown as Internals)
   expect(() => core.step({ type: 'Watched', isWatched: false }, core.dueAt)).toThrow(rule)
+})
+
+/** A step would repair these states before it checks them, so each row calls the check itself. */
+test.each<[rule: string, damage: (core: Internals) => unknown]>([
+  ['belongs to the ballot in hand', ({ inquiries }) => Object.assign(inquiries.rounds[0], { ballot: ballot(9) })],
+  ['only while there is a ballot', ({ president }) => Object.assign(president, { slips: null })],
+])('the checks of the reads find a state that breaks the rule: %s', (rule, damage) => {
+  const chamber = presidedOver()
+  chamber.inquire('alpha')
+  chamber.inquire('alpha')
+  const core = chamber.core('alpha') as unknown as Internals
+  core.inquiries.checkInvariants()
+  damage(core)
+  expect(() => core.inquiries.checkInvariants()).toThrow(rule)
 })

@@ -5,6 +5,7 @@ import {
   birthOf,
   type Effects,
   type Event,
+  heldToOf,
   holdsDecree,
   ISLAND_NAMES,
   type Name,
@@ -94,8 +95,24 @@ export class World implements Surroundings {
     afterStep?.(effects)
     for (const notice of effects.notices) this.cases.add(notice.event)
     if (event.type === 'Applied' && event.plan?.isSettled === false) this.cases.add('changes the roll')
+    if (event.type === 'Applied' && !this.setup.hasLedgerFaults) this.checkOldRollIsUnneeded()
     if (isTurningPoint(priest, event, effects)) this.stirred = priest
     return effects
+  }
+
+  /**
+   * Once a change of the roll is settled, an operator may destroy the removed priests. So after a restart, a majority
+   * of the new roll must still know all the decrees of the old one. A damaged or lost ledger may undo that.
+   */
+  private checkOldRollIsUnneeded(): void {
+    const { rolls, plan } = this.watcher.latestLaw
+    const roll = rolls.at(-1)
+    if (roll === undefined || roll.from === 1 || !plan.isSettled) return
+    const holders = this.priests.filter(
+      ({ name, ledger }) => roll.seats.some((seat) => seat.name === name) && heldToOf(ledger.state) >= roll.from - 1,
+    )
+    if (2 * holders.length <= roll.seats.length)
+      throw new Error(`EARLY SETTLE: no majority of the new roll durably holds the decrees up to ${roll.from - 1}`)
   }
 
   // Acts, which `schedule.ts` describes.

@@ -33,7 +33,6 @@ export class Watcher {
   readonly passed = new Map<number, Decree>()
   private readonly founding: readonly Seat[]
   private readonly alpha: number
-  /** Has applied the passed decrees up to the first gap. */
   private readonly law: RollLaw
   /** The ballots of each number, and what else the invariant needs. */
   private readonly chronicle: Chronicle
@@ -55,14 +54,19 @@ export class Watcher {
     })
   }
 
-  /** The roll for this number. */
-  rollOf(number: number): readonly Seat[] {
+  /** A law that has applied the passed decrees up to the first gap. */
+  get latestLaw(): RollLaw {
     const { law } = this
     for (;;) {
       const next = this.passed.get(law.decrees.length + 1)
-      if (next === undefined) break
+      if (next === undefined) return law
       law.apply([next])
     }
+  }
+
+  /** The roll for this number. */
+  rollOf(number: number): readonly Seat[] {
+    const law = this.latestLaw
     if (law.decrees.length < number - this.alpha) fail(`nobody can know yet who decides on ${number}`)
     return law.rolls.findLast(({ from }) => from <= number)?.seats ?? this.founding
   }
