@@ -1,2 +1,65 @@
+import { pastFault } from './entries.js'
+
+const CALLS = 'packages/citizen/src/calls/sending-and-retries.ts'
+const RETRY_TEST = 'packages/citizen/test/calls/retry.test.ts'
+const DOOR = 'packages/priest/src/requests/citizens-door.ts'
+const DOOR_TEST = 'packages/priest/test/requests/citizens-door.test.ts'
+const FOREIGN_ANSWER = pastFault('answer-of-another-decree')
+
 /** @type {readonly import('./entries.js').SafetyRule[]} */
-export const ANSWERS = []
+export const ANSWERS = [
+  {
+    ...FOREIGN_ANSWER,
+    // The step checks would stop the priest before it answers, and they do not run in production.
+    also: [...FOREIGN_ANSWER.also, ['testing/step-checks.ts', 'areOn = true', 'areOn = false']],
+  },
+  {
+    name: 'reply-to-earlier-run',
+    edit: [DOOR, 'if (ours?.life === forwarded.life)', 'if (ours !== undefined)'],
+    test: [DOOR_TEST, 'a reply to an earlier life of this priest is ignored'],
+  },
+  {
+    name: 'retry-applied-twice',
+    edit: ['packages/law/src/executor/sessions.ts', 'return this.answers.get(seq) ?? null', 'return null'],
+    test: ['packages/law/test/executor/law-executor.heavy.test.ts', 'a retry is carried out once'],
+  },
+  {
+    name: 'retry-in-new-session',
+    edit: [CALLS, 'call.attempts > 1 || call.hasChangedSession', 'call.hasChangedSession'],
+    test: [RETRY_TEST, 'sent in it more than once fail with SESSION_ENDED'],
+  },
+  {
+    name: 'none-after-proposal',
+    edit: [
+      'packages/priest/src/requests/request-table.ts',
+      'const mayPass = becomesDecree(request.message)',
+      'const mayPass = false',
+    ],
+    test: ['packages/priest/test/requests/request-table.test.ts', 'proposed or forwarded and has not passed in time'],
+  },
+  {
+    name: 'duplicate-after-refusal',
+    edit: [DOOR, 'if (!priest.isFirstArrival(asked.id)) continue', ''],
+    test: [DOOR_TEST, 'a request that arrives twice is submitted once'],
+  },
+  {
+    name: 'forgotten-attempt',
+    edit: [CALLS, 'call.isDoubtful = true\n    call.lastError = why', 'call.lastError = why'],
+    test: [RETRY_TEST, 'the last attempt was refused but an earlier one may have been forwarded'],
+  },
+  pastFault('unfenced-write'),
+  {
+    name: 'rerun-after-unknown',
+    edit: [
+      'packages/citizen/src/keys/atomically.ts',
+      'if (isUnchecked) return await this.#confirm(attempt, { error })',
+      "if (isUnchecked) return await this.#confirm(attempt, { error })\nif (error.outcome === 'unknown') return null",
+    ],
+    test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'is an unknown outcome, which is never tried again'],
+  },
+  {
+    name: 'unknown-as-503',
+    edit: ['packages/http/src/error-statuses.ts', "error.outcome === 'unknown' ? 504 : ", ''],
+    test: ['packages/http/test/statuses.test.ts', 'is 504 if and only if its outcome is unknown'],
+  },
+]

@@ -1,2 +1,71 @@
+const RENEWER = 'packages/citizen/src/locks/lease-renewer.ts'
+const KEEPER = 'packages/priest/src/store/lease-keeper.ts'
+const KEEPER_TEST = 'packages/priest/test/store/lease-keeper.test.ts'
+const LEASES_TEST = 'packages/priest/test/store/leases.heavy.test.ts'
+const LOCKS_TEST = 'packages/citizen/test/locks/locks.test.ts'
+const LAW_LOCKS = 'packages/law/src/key-value/locks.ts'
+
 /** @type {readonly import('./entries.js').SafetyRule[]} */
-export const LOCKS = []
+export const LOCKS = [
+  {
+    name: 'lease-counted-from-answer',
+    edit: [RENEWER, 'lease.renewedAt = sentAt', 'lease.renewedAt = momentOf(this.#clock)'],
+    test: [LOCKS_TEST, 'the answer to its last renewal was slow'],
+  },
+  {
+    name: 'unconfirmed-renewal',
+    edit: [
+      'packages/priest/src/requests/reads.ts',
+      'else tags.push(',
+      'else if (effect) this.confirmed(this.open.tag(request, now), this.options.law.number)\nelse tags.push(',
+    ],
+    test: [LEASES_TEST, 'a president that is cut off renews nothing'],
+  },
+  {
+    name: 'ttl-kept-across-ballots',
+    edit: [KEEPER, 'this.underWay = null\n    this.forgetLeases()', 'this.underWay = null'],
+    also: [[KEEPER, 'this.leases.renewAll(this.time.now())', '']],
+    test: [KEEPER_TEST, 'gives each lease its whole TTL again'],
+  },
+  {
+    name: 'deposed-expiry',
+    edit: ['packages/law/src/executor/law-executor.ts', 'const ended = presides ?', 'const ended = true ?'],
+    test: [LEASES_TEST, 'the end of a lease that a failed president has proposed'],
+  },
+  {
+    name: 'renewal-beside-expiry',
+    edit: [KEEPER, 'return underWay === null || !leases.some((lease) => underWay.leases.has(lease))', 'return true'],
+    test: [KEEPER_TEST, 'while the end of a lease is under way'],
+  },
+  {
+    name: 'callers-share-a-lease',
+    edit: ['packages/citizen/src/locks/locks.ts', ' && !this.names.has(name)', ''],
+    test: [LOCKS_TEST, 'keeps out a second caller of the same citizen'],
+  },
+  {
+    name: 'shared-token',
+    edit: [LAW_LOCKS, ' || (!first.shared && lock.holders.at(-1)?.token === now.number)', ''],
+    also: [[LAW_LOCKS, 'last.shared || earlier.token < last.token', 'true']],
+    test: ['packages/law/test/key-value/leases.test.ts', 'each holder has a token of its own'],
+  },
+  {
+    name: 'unchecked-token',
+    edit: [
+      'packages/law/src/key-value/leases.ts',
+      'this.holdersOf(name).some((holder) => holder.token === token)',
+      'this.holdersOf(name).length > 0',
+    ],
+    test: ['packages/citizen/test/keys/fences.heavy.test.ts', 'passes only with a lock that is held'],
+  },
+  {
+    name: 'lock-kept-after-restore',
+    edit: [RENEWER, 'isIdle || claims.size > 0)', 'false)'],
+    also: [[RENEWER, "new Premise('LEASE_ENDED', eras.parliament)", "new Premise('LEASE_ENDED', eras.lineage)"]],
+    test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'comes back with a higher token'],
+  },
+  {
+    name: 'ttl-across-presidents',
+    edit: ['packages/law/src/key-value/key-clock.ts', 'if (isFirst) return { at: clock.at, sweptAt: time }', ''],
+    test: ['packages/law/test/key-value/expiry.heavy.test.ts', 'is not moved by the first sweep of a ballot'],
+  },
+]

@@ -1,4 +1,4 @@
-import { leaseBody, lockBody } from '@paxon/law'
+import { isRenewal, leaseBody, lockBody } from '@paxon/law'
 import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../../testing/citizen/world.js'
 import type { Citizen, HeldLock } from '../../src/index.js'
@@ -76,6 +76,13 @@ describe('lock', () => {
     for (let i = 0; i < 10; i += 2) expect(story[i + 1]).toBe(story[i]?.replace('begins', 'ends'))
   })
 
+  test('keeps out a second caller of the same citizen', async () => {
+    const { world, ada } = setUp()
+    const held = await world.until(ada.acquire('l'))
+    const second = await world.until(ada.acquire('l', { waitMs: 0 }))
+    expect([held.signal.aborted, second?.token ?? null]).toEqual([false, null])
+  })
+
   test('is LOCKED if others hold the lock for waitMs, and leaves the queue', async () => {
     const { world, ada, bob } = setUp()
     const held = await world.until(ada.acquire('l'))
@@ -123,6 +130,30 @@ describe('a holder that is cut off', () => {
     expect(held.signal.aborted).toBe(true)
     expect(await world.until(held.release())).toBe(false)
     expect(await isHeld(world, bob)).toBe(true)
+  })
+
+  test('is told in time although the answer to its last renewal was slow', async () => {
+    const { world, alpha, ada, bob, cutAda } = setUp()
+    const held = await world.until(ada.acquire('l', { ttlMs: TTL }))
+    // The priest renews the lease at once, but its answer takes longer than the holder's margin of a fifth of the TTL.
+    const renewed = new Promise<void>((resolve) => {
+      alpha.script = (request) => {
+        const reply = alpha.answer(request)
+        if (reply === null || request.type !== 'inquiry' || !isRenewal(request.body)) return reply
+        alpha.script = (later) => (later.type === 'inquiry' && isRenewal(later.body) ? null : alpha.answer(later))
+        world.after(0.3 * TTL, () => {
+          alpha.say(reply)
+          world.after(10, resolve)
+        })
+        return null
+      }
+    })
+    await world.until(renewed)
+    cutAda()
+    alpha.script = (request) => alpha.answer(request)
+    expect(held.signal.aborted).toBe(false)
+    while (await isHeld(world, bob)) await world.pass(100)
+    expect(held.signal.aborted).toBe(true)
   })
 
   test('is told at the next check after its machine has slept, although timers stood still', async () => {
