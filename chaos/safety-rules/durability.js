@@ -1,2 +1,63 @@
+import { pastFault, plantedBug } from './entries.js'
+
+const LEDGER = 'packages/ledger/src'
+const OPENING_TESTS = 'packages/ledger/test/opening'
+const GUARANTEES = 'packages/synod/test/guarantees.test.ts'
+
 /** @type {readonly import('./entries.js').SafetyRule[]} */
-export const DURABILITY = []
+export const DURABILITY = [
+  {
+    name: 'vote-before-fsync',
+    edit: ['packages/priest/src/loop.ts', 'this.waitingForSync.length === 0 && this.position <= this.synced', 'true'],
+    test: ['packages/priest/test/loop.test.ts', 'a promise and a vote leave only after their sync'],
+  },
+  {
+    name: 'retried-fsync',
+    edit: [
+      `${LEDGER}/file/file-ledger.ts`,
+      'this.synced(position)\n      else this.fail(error)',
+      'this.synced(position)\n      else this.pageFile.sync(() => this.synced(position))',
+    ],
+    test: [`${OPENING_TESTS}/crash.heavy.test.ts`, 'it is never tried again'],
+  },
+  {
+    name: 'unsynced-page',
+    edit: [`${LEDGER}/file/next-page.ts`, 'disk.syncFolder(folder, done)', 'file.sync(done)'],
+    test: [`${OPENING_TESTS}/crash.heavy.test.ts`, 'all that was answered for is there'],
+  },
+  {
+    name: 'damage-taken-for-torn',
+    edit: [`${LEDGER}/opening/torn-write.ts`, ' && wasTorn(page, newest, bootId, isFailedSyncNoted)', ''],
+    test: [`${OPENING_TESTS}/opening-cases.test.ts`, 'under the same boot it cannot have been'],
+  },
+  pastFault('lost-newest-page'),
+  {
+    name: 'unnoticed-old-copy',
+    edit: [
+      'packages/synod/src/membership/own-seat.ts',
+      'if (remembersLater) return',
+      'return null\n  if (remembersLater) return',
+    ],
+    test: [GUARANTEES, 'a write survives an old copy'],
+  },
+  plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
+  {
+    name: 'replaced-vote-revives',
+    edit: [`${LEDGER}/opening/read-pages.ts`, 'this.index.cutAfter(this.state.writtenTo)', ''],
+    test: [`${OPENING_TESTS}/opening-cases.test.ts`, 'a vote that a lost record may have replaced'],
+  },
+  {
+    name: 'cut-beyond-snapshot',
+    edit: [`${LEDGER}/file/file-ledger.ts`, ' this.snapshots.firstNeeded,', ''],
+    test: [`${OPENING_TESTS}/cut-ledger.heavy.test.ts`, 'leaves the older one'],
+  },
+  {
+    name: 'early-settle',
+    edit: [
+      'packages/synod/src/membership/roll-change.ts',
+      'if (!this.progress.isDurableAtMajority(from - 1, roll, log.durableTo)) return null',
+      '',
+    ],
+    test: ['packages/priest/test/roll/change.heavy.test.ts', 'a change ends only when a majority'],
+  },
+]

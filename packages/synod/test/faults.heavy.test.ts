@@ -159,6 +159,17 @@ describe('answers are counted per priest, and only those to the ballot in hand',
   })
 })
 
+test('a late proposal of a deposed president does not replace the decree of its successor', () => {
+  const chamber = new Chamber({ silent: true })
+  chamber.install('alpha', ['beta', 'gamma'])
+  const x = chamber.petition('alpha', 'x')
+  chamber.install('beta', ['gamma'])
+  const y = chamber.petition('beta', 'y')
+  chamber.vote('beta', 'gamma')
+  chamber.vote('alpha', 'gamma')
+  expect([chamber.answered.get(y), chamber.answered.has(x)]).toEqual([2, false])
+})
+
 test('a vote in a ballot above nextBal raises nextBal, in the ledger too', () => {
   const chamber = new Chamber()
   const transcript = chamber.transcriptOf(() => {

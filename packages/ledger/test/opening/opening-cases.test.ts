@@ -199,11 +199,11 @@ describe('damaged, restated', () => {
     machine.kill()
     machine.disk.flip(machine.page(1), machine.placeOf(1, '"lengths":[3]'), 1)
     const again = machine.open()
+    expect(machine.readAll(again)).toEqual(['a'])
     expect(again).toMatchObject({
       opened: { case: 'damaged, restated' },
       durableState: { holes: [{ from: 2, to: 3 }] },
     })
-    expect(machine.readAll(again)).toEqual(['a'])
   })
 
   test('a flip in the padding of a batch costs no batch before it', () => {

@@ -116,6 +116,27 @@ alpha syncs
 `)
   })
 
+  test('no follower applies its losing proposal, although the vote for it comes late', () => {
+    const chamber = new Chamber({ priests: 5, silent: true })
+    chamber.install('alpha', ['beta', 'gamma', 'delta'])
+    for (const name of ['gamma', 'delta']) chamber.deliverAll('alpha', name, 'Beat')
+    chamber.petition('alpha', 'x')
+    chamber.settle('alpha')
+    chamber.install('beta', ['gamma', 'epsilon'])
+    chamber.petition('beta', 'y')
+    chamber.vote('beta', 'gamma', 'epsilon')
+    // Late answers to its heartbeat let alpha believe that it still has a majority.
+    for (const name of ['gamma', 'delta']) chamber.deliverAll(name, 'alpha', 'BeatAnswer')
+    // Alpha fetches y. A further proposal would tell delta, which votes for x, that decree 2 has passed.
+    chamber.forge('beta', 'alpha', { type: 'Page', from: 2, decrees: [decreeOf('y')], passedTo: 2 })
+    chamber.deliver('beta', 'alpha', 'Page')
+    expect([chamber.law('beta'), chamber.core('alpha').passedTo]).toEqual([['olive-day', 'y'], 2])
+    chamber.petition('alpha', 'z')
+    chamber.deliverAll('alpha', 'delta', 'BeginBallot')
+    chamber.settle('delta')
+    expect(chamber.law('delta')).toEqual(['olive-day'])
+  })
+
   test('it also resigns when it learns of a decree above all that it has proposed', () => {
     const chamber = new Chamber({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
