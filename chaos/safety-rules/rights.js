@@ -1,2 +1,95 @@
+const RIGHTS_TEST = 'packages/citizen/test/accounts/rights.heavy.test.ts'
+const ACCOUNTS_TEST = 'packages/citizen/test/accounts/accounts.heavy.test.ts'
+
 /** @type {readonly import('./entries.js').SafetyRule[]} */
-export const RIGHTS = []
+export const RIGHTS = [
+  {
+    name: 'first-key-only',
+    edit: [
+      'packages/priest/src/rights/rules.ts',
+      'rowOf(read).accesses(read))',
+      '[...rowOf(read).accesses(read)].slice(0, 1))',
+    ],
+    test: [RIGHTS_TEST, 'nothing of a refused transaction is carried out'],
+  },
+  {
+    name: 'team-as-priest',
+    edit: [
+      'packages/messenger/src/secret/verify-incoming.ts',
+      'secret.name === null || door.onNamedConnection !== undefined',
+      'true',
+    ],
+    also: [
+      [
+        'packages/messenger/src/secret/verify-incoming.ts',
+        'if (secret.name === null) door',
+        'if (secret.name === null || !door.onNamedConnection) door',
+      ],
+    ],
+    test: ['packages/messenger/test/secret/keyring.test.ts', 'a named one opens only a door that asks for names'],
+  },
+  {
+    name: 'foreign-session',
+    edit: ['packages/law/src/executor/sessions.ts', ' || session.owner !== owner', ''],
+    test: [RIGHTS_TEST, 'the session of one entry has ended for another'],
+  },
+  {
+    name: 'unrevoked-narrowing',
+    edit: ['packages/law/src/executor/accounts.ts', ' || narrows(before, rights) ?', ' ?'],
+    test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
+  },
+  {
+    name: 'late-grant',
+    edit: [
+      'packages/law/src/executor/accounts.ts',
+      'if (after < (before?.changedAt ?? this.removedAt)) return null',
+      '',
+    ],
+    test: ['packages/law/test/executor/accounts.test.ts', 'a change that passes late undoes no other one'],
+  },
+  {
+    name: 'revoked-write',
+    edit: [
+      'packages/law/src/executor/law-executor.ts',
+      "if (!this.accounts.admits(envelope.stamp)) return { kind: 'stale' }",
+      '',
+    ],
+    also: [
+      [
+        'packages/priest/src/rights/account-limits.ts',
+        'if (account === undefined) return staleStamp()',
+        'if (account === undefined) return null',
+      ],
+    ],
+    test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
+  },
+  {
+    name: 'revoked-read',
+    edit: [
+      'packages/priest/src/requests/reads.ts',
+      'request.stamp === undefined || this.options.law.accounts.admits(request.stamp)',
+      'true',
+    ],
+    test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
+  },
+  {
+    name: 'forbidden-renewal',
+    edit: ['packages/priest/src/store/lease-rights.ts', 'if (forbidden.size === 0) return null', 'return null'],
+    test: [ACCOUNTS_TEST, 'a narrowing ends the leases that have something outside'],
+  },
+  {
+    name: 'revoked-watch',
+    edit: [
+      'packages/priest/src/requests/citizens-door.ts',
+      'else if (now !== rights) citizen',
+      'else if (false) citizen',
+    ],
+    also: [['packages/messenger/src/secret/keyring.ts', 'if (!after.has(identity)) accepted.revoke()', ';']],
+    test: [ACCOUNTS_TEST, 'a watch gets no later change when its priest'],
+  },
+  {
+    name: 'relay-past-revocation',
+    edit: ['packages/http/src/relays.ts', 'decree > this.host.applied()', 'false'],
+    test: ['packages/http/test/accounts.heavy.test.ts', 'is not relayed to a watch'],
+  },
+]

@@ -1,2 +1,73 @@
+import { pastFault } from './entries.js'
+
+const WATCH_HISTORY = 'packages/citizen/test/watches/watch-history.heavy.test.ts'
+
 /** @type {readonly import('./entries.js').SafetyRule[]} */
-export const WATCHES = []
+export const WATCHES = [
+  pastFault('stale-first-state'),
+  {
+    name: 'resume-at-present',
+    edit: [
+      'packages/priest/src/store/watches.ts',
+      'if (after !== this.options.keeper.number) this.fallBehind(watch, after)',
+      'if (after === null) this.fallBehind(watch, after)',
+    ],
+    test: [WATCH_HISTORY, 'a decree that has only been voted for'],
+  },
+  {
+    name: 'live-too-early',
+    edit: ['packages/priest/src/store/catch-up.ts', 'if (reader.after === applied()) return', 'return'],
+    test: [WATCH_HISTORY, 'is not told that it has seen all'],
+  },
+  {
+    name: 'progress-of-lagging-watch',
+    edit: ['packages/priest/src/store/watches.ts', ', ...(ids && { behind: ids })', ''],
+    test: [WATCH_HISTORY, 'is not told that it has seen all'],
+  },
+  {
+    name: 'lost-notes-as-unchanged',
+    edit: [
+      'packages/priest/src/store/change-history.ts',
+      "if (after + 1 < this.from) return done('cut')",
+      'if (after + 1 < this.from) return done({ after, to: this.from - 1, changed: [] })',
+    ],
+    test: [WATCH_HISTORY, 'notes never pass for'],
+  },
+  {
+    name: 'skip-in-outage',
+    edit: [
+      'packages/citizen/src/watches/other-priests.ts',
+      'search.lacking === search.urls.length || search.confirmed >= needed',
+      'true',
+    ],
+    test: [WATCH_HISTORY, 'the only priest with the changes ends an outage'],
+  },
+  {
+    name: 'foreign-cursor',
+    edit: [
+      'packages/citizen/src/watches/live-watch.ts',
+      'own === null || parliament === null || own === parliament',
+      'true',
+    ],
+    test: [WATCH_HISTORY, 'a cursor gives the state if it is of another parliament'],
+  },
+  pastFault('wrong-mirror'),
+  {
+    name: 'lagging-mirror-confirmed',
+    edit: [
+      'packages/priest/src/requests/reads.ts',
+      "standingOf(request.requester) === 'owed')",
+      'standingOf(request.requester) === null)',
+    ],
+    test: ['packages/priest/test/requests/reads-of-mirrors.test.ts', 'while a watch of its citizen lacks changes'],
+  },
+  {
+    name: 'unconditional-commit',
+    edit: [
+      'packages/citizen/src/lasting/cursor-transaction.ts',
+      '[...reads].map(([key, { version }]) => ({ key, version }))',
+      '[...reads].filter(([key]) => key !== order.name).map(([key, { version }]) => ({ key, version }))',
+    ],
+    test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
+  },
+]

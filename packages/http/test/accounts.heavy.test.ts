@@ -3,6 +3,7 @@ import { httpToken } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.js'
+import { Watches } from '../../../testing/internals.js'
 
 let island: HttpIsland
 let admin: Citizen
@@ -18,6 +19,7 @@ beforeEach(async () => {
 })
 afterEach(async () => {
   goOn()
+  jest.restoreAllMocks()
   await island.stop()
 })
 
@@ -70,6 +72,8 @@ test('the write of an old token is not repeated with the access of the new one',
 })
 
 test('what other priests have beyond the removal is not relayed to a watch', async () => {
+  // A periodic progress report would end the relay before the removal.
+  jest.spyOn(Watches.prototype, 'tick').mockImplementation(() => {})
   await put('before')
   await island.citizen().get('billing/a', { atLeast: (await admin.get('billing/a')).decree })
   const priest = island.priest as unknown as Pick<HttpHost, 'peersFor'> & { parts: { ledger: { read: unknown } } }

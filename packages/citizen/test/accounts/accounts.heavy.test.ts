@@ -335,8 +335,10 @@ describe.each<[string, () => Promise<unknown>]>([
     async (how) => {
       const values: unknown[] = []
       const watching = (async () => {
-        for await (const event of clientOf(old, lagging).watch({ prefix: 'jobs/' }))
+        for await (const event of clientOf(old, lagging).watch({ prefix: 'jobs/' })) {
           if (event.kind !== 'seen') values.push(event.kind === 'state' ? event.entries : event.changes)
+          if (values.length > 1) break
+        }
       })().catch((error) => error.code)
       await island.until(() => values.length > 0)
       for (const other of island.names) island.hub.cut(other, lagging.name)

@@ -80,6 +80,26 @@ test('a commit that has passed unanswered is known as its own after a later try 
   expect(errors.filter(({ message }) => !message.includes('waits for its commit'))).toEqual([])
 })
 
+test('a commit that has passed unanswered is not applied again over a later write', async () => {
+  const { island, ada, bob, soon, consume, onError, comesTo, read } = await withMailer(1)
+  const handle: Handle = async ([change], tx) => {
+    tx.put(`status/${change?.key}`, 'new')
+    if (change?.key === 'o/0') island.hub.cut('alpha', 'ada')
+  }
+  void consume(handle, { deadlineMs: 500, ttlMs: 60_000, onError }, ada)
+  await comesTo('status/o/0', 'new')
+  await soon(
+    bob.putAll([
+      ['status/o/0', 'shipped'],
+      ['o/1', ''],
+    ]),
+  )
+  await island.pass(2_000)
+  island.hub.mend('alpha', 'ada')
+  await comesTo('status/o/1', 'new')
+  expect(await read('status/o/0')).toBe('shipped')
+})
+
 describe('the handler runs again, and onError hears why,', () => {
   test('after a conflict', async () => {
     const { bob, consume, errors, onError, comesTo } = await withMailer(1)

@@ -269,6 +269,16 @@ test('a watch gets the changes from another priest if its own lacks them, and th
   expect(kinds.filter((kind) => kind !== 'seen')).toEqual(Array(61).fill('change'))
 })
 
+test('a watch skips nothing if the only priest with the changes ends an outage', async () => {
+  const { island, alpha, write, read, restart, cursor } = await setUp(OFTEN, ALL)
+  await write(30)
+  await island.pass(500)
+  await restart(alpha, () => filesOf(alpha, 'notes').map((file) => alpha.disk.remove(file)))
+  for (const name of ['beta', 'gamma']) island.host(name).kill()
+  island.clock.after(2_000, () => void island.host('gamma').start(OFTEN))
+  expect(await read(cursor)).toEqual(numbers(30))
+})
+
 test('a cursor gives the state if it is of another parliament, and may come from a file', async () => {
   const { citizen, write, read, cursor } = await setUp()
   await write(2)
