@@ -52,8 +52,8 @@ export const ANSWERS = [
     name: 'rerun-after-unknown',
     edit: [
       'packages/citizen/src/keys/atomically.ts',
-      'if (isUnchecked) return await this.#confirm(attempt, { error })',
-      "if (isUnchecked) return await this.#confirm(attempt, { error })\nif (error.outcome === 'unknown') return null",
+      "error.outcome === 'unknown') throw error",
+      "error.outcome === 'unknown') return null",
     ],
     test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'is an unknown outcome, which is never tried again'],
   },

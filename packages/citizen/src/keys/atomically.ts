@@ -175,10 +175,11 @@ class AtomicCall {
       this.#tellTurn(attempt, decree)
       return ending
     } catch (error) {
-      const isTooLarge = error instanceof ParliamentError && error.code === 'TOO_LARGE'
-      if (isTooLarge && this.#plainReads.withdrawOne(attempt)) return await this.#confirm(attempt, ending)
-      const isUnchecked = error instanceof ParliamentError && REFUSED_UNCHECKED.includes(error.code)
-      if (isUnchecked) return await this.#confirm(attempt, { error })
+      // A refusal with the outcome `unknown` answers a retry, whose first attempt may have passed.
+      if (!(error instanceof ParliamentError) || error.outcome === 'unknown') throw error
+      const hasShrunk = error.code === 'TOO_LARGE' && this.#plainReads.withdrawOne(attempt)
+      if (hasShrunk) return await this.#confirm(attempt, ending)
+      if (REFUSED_UNCHECKED.includes(error.code)) return await this.#confirm(attempt, { error })
       throw error
     }
   }

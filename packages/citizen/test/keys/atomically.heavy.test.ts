@@ -114,6 +114,25 @@ describe('an answer that is lost', () => {
     expect(await values('bob')).toEqual(['1'])
   })
 
+  test('stays unknown if the retry is too large for its priest, although a plain read could be dropped', async () => {
+    const { world, parliament, alpha, citizen, values } = await setUp()
+    let hasRefused = false
+    alpha.script = (request) => {
+      const isRetry = request.type === 'petition' && parliament.executed.length === 1 && !hasRefused
+      hasRefused ||= isRetry
+      if (isRetry) return errorReply(request.id, 'TOO_LARGE')
+      const answer = alpha.answer(request)
+      return request.type === 'petition' && !hasRefused ? null : answer
+    }
+    const paying = citizen.atomically(async (tx) => {
+      tx.put('ada', String(Number((await citizen.get('ada')).value) - 1))
+      tx.put('bob', String((await number(tx, 'bob')) + 1))
+    })
+    const ending = await world.until(paying.catch(({ code, outcome }) => ({ code, outcome })))
+    expect([ending, await values('ada', 'bob')]).toEqual([{ code: 'TOO_LARGE', outcome: 'unknown' }, ['999', '1']])
+    expectWarnings('PAXON_PLAIN_READ')
+  })
+
   test('has the outcome none where nothing was to be written', async () => {
     const { world, parliament, citizen } = await withoutAnswers()
     const read = citizen.atomically(async (tx) => {
