@@ -1,0 +1,103 @@
+import { defineLaw, KeyValueLaw, putBody, type State } from '@paxon/law'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
+import { Bank } from '../../../../testing/law/bank.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+// In each of these schedules, one rule stands between a client and a wrong state. See docs/internals/LAWS.md.
+
+type SetUp = Awaited<ReturnType<typeof setUp>>
+
+/** Keeps 1 of each deposit. Like `Bank`, it returns nothing for a deposit. */
+const deposit = (accounts: State<number>, to: string, amount: number) => Bank.commands.deposit(accounts, to, amount - 1)
+const Fee = defineLaw({ ...Bank, commands: { ...Bank.commands, deposit } })
+
+/** Returns ada's balance in the state of this priest, or 'no answer'. */
+function balanceAt({ island, done }: SetUp, name: string): Promise<number | string> {
+  const { questions } = citizenOf(island, [name]).law<typeof Bank>({ level: 'local', deadlineMs: 1_000 })
+  return done(questions.balance('ada').catch(() => 'no answer'))
+}
+
+test('a priest that stores another value stops answering, although its commands return the same', async () => {
+  const bank = await setUp()
+  const { island, commands, done, bound, restart, ready } = bank
+  // The edit shows in no earlier decree, so the priest starts as usual.
+  const ofTen = (accounts: State<number>, to: string, amount: number) =>
+    Bank.commands.deposit(accounts, to, amount === 10 ? 9 : amount)
+  await bound()
+  restart(defineLaw({ ...Bank, commands: { ...Bank.commands, deposit: ofTen } }), ['gamma'])
+  await ready()
+  await done(commands.deposit('ada', 10))
+  await island.pass(1_000)
+  expect([await balanceAt(bank, 'alpha'), await balanceAt(bank, 'gamma')]).toEqual([110, 'no answer'])
+})
+
+test('priests that are all restarted with an edited law show no other past', async () => {
+  const bank = await setUp()
+  await bank.bound()
+  await bank.island.pass(100)
+  bank.restart(Fee)
+  await bank.island.pass(1_000)
+  expect(await balanceAt(bank, 'alpha')).toBe('no answer')
+})
+
+test('a priest that has lost the snapshot of a pause does not replay earlier commands with the new law', async () => {
+  const bank = await setUp(Bank, ['alpha'])
+  const { island, citizen, done, restart, removeSnapshots } = bank
+  await done(citizen.pauseLaw())
+  await island.pass(500)
+  removeSnapshots('alpha')
+  const replayed = jest.fn(deposit)
+  restart(defineLaw({ ...Bank, commands: { ...Bank.commands, deposit: replayed } }))
+  await island.pass(1_000)
+  expect(replayed.mock.calls.map(([, , amount]) => amount)).toEqual([])
+  expect(await balanceAt(bank, 'alpha')).toBe('no answer')
+})
+
+test('code of an older revision answers nothing from a migrated state', async () => {
+  const bank = await setUp()
+  const { island, citizen, done, restart, ready, until, bound } = bank
+  const toCents = (accounts: State<number>) => accounts.set('ada', 100 * Number(accounts.get('ada')))
+  await done(citizen.pauseLaw())
+  restart(defineLaw({ ...Bank, revision: 2, migrate: toCents }))
+  await ready()
+  await done(citizen.resumeLaw())
+  await bound()
+  await island.pass(500)
+  await until(NAMES, (name) => island.host(name).status.snapshot?.state === 'agreed')
+  restart(Bank, ['gamma'])
+  await island.pass(1_000)
+  expect([await balanceAt(bank, 'alpha'), await balanceAt(bank, 'gamma')]).toEqual([10_000, 'no answer'])
+})
+
+describe('a value that is corrupted in the memory of one priest', () => {
+  async function corruptedAtGamma() {
+    const island = new Island(...NAMES)
+    const corrupted = new KeyValueLaw()
+    island.god()
+    for (const name of NAMES) void island.host(name).start({ law: name === 'gamma' ? corrupted : new KeyValueLaw() })
+    const [citizen, gamma] = [citizenOf(island, ['alpha', 'beta']), island.host('gamma')]
+    const { decree } = await settled(island, citizen.put('k', 'right'))
+    await island.until(() => (gamma.status.applied ?? 0) >= decree)
+    corrupted.apply(putBody('k', 'wrong'), decree)
+    const read = () => settled(island, citizenOf(island, ['gamma']).get('k', { atLeast: decree }))
+    expect(await read()).toMatchObject({ value: 'wrong', by: 'gamma' })
+    return { island, citizen, gamma, read }
+  }
+
+  test('is corrected once an answer depends on it', async () => {
+    const { island, citizen, read } = await corruptedAtGamma()
+    await settled(island, citizen.cas('k', { if: 'right', to: 'next' }))
+    await island.pass(1_000)
+    expect(await read()).toMatchObject({ value: 'next', by: 'gamma' })
+  })
+
+  test('does not survive in a snapshot', async () => {
+    const { island, citizen, gamma, read } = await corruptedAtGamma()
+    await settled(island, citizen.backup().next())
+    await island.pass(1_000)
+    gamma.kill()
+    void gamma.start({ law: new KeyValueLaw() })
+    expect(await read()).toMatchObject({ value: 'right', by: 'gamma' })
+  })
+})
