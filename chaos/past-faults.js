@@ -475,4 +475,12 @@ export const PAST_FAULTS = [
     ],
     test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'which would delete the keys that a restore'],
   },
+  // `atomically` sent a smaller transaction after a refused retry, although the first attempt had passed.
+  {
+    name: 'shrunk-after-unknown',
+    fix: 'be69ca37',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/keys/atomically.ts', " || error.outcome === 'unknown') throw error", ') throw error'],
+    test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'stays unknown if the retry is too large'],
+  },
 ]
