@@ -123,4 +123,69 @@ export const PLANTED_BUGS = [
     name: 'write-behind-own-raise',
     edit: [`${SYNOD}/membership/roll-decrees.ts`, 'inHand.boundTo = inHand.nextNumber', ''],
   },
+  // A candidate ignores the decrees that a LastVote reports as passed above a gap, and fills their numbers as gaps.
+  {
+    name: 'ignores-passed-above-gap',
+    edit: [PRESIDENT, 'log.learn(run)\n      if (this.inHand !== inHand) return', ''],
+  },
+  // A president frees the reported votes before their numbers have passed, so it drops those of a later roll.
+  {
+    name: 'votes-freed-early',
+    edit: [B3, 'if (heldTo < this.highest) return', ''],
+  },
+  // A repeated BeginBallot that needs no new write is answered at once, although the first write may be unsynced.
+  {
+    name: 'repeated-vote-before-sync',
+    edit: [
+      `${SYNOD}/voter.ts`,
+      "this.context.sendAfterSync(from.name, { type: 'Voted',",
+      "this.context[this.context.effects.writes.length > 0 ? 'sendAfterSync' : 'send'](from.name, { type: 'Voted',",
+    ],
+  },
+  // NextBallot is sent before the ballot is synced, so a restarted priest can use the same ballot again.
+  {
+    name: 'ballot-before-sync',
+    edit: [
+      PRESIDENT,
+      "this.context.sendAfterSync(name, { type: 'NextBallot',",
+      "this.context.send(name, { type: 'NextBallot',",
+    ],
+  },
+  // An answer that a priest gave while its disk was stalled confirms the reads of later heartbeats too.
+  {
+    name: 'stalled-answer-of-any-beat',
+    edit: [
+      `${SYNOD}/president/replica-progress.ts`,
+      'this.stalls.values()) if (answered >= beat)',
+      'this.stalls.values())',
+    ],
+  },
+  // A petition of the president's earlier ballot that is given up is reported as never proposed.
+  {
+    name: 'inherited-petition-refused',
+    edit: [`${SYNOD}/president/ballot-in-hand.ts`, "why: 'abandoned'", "why: 'unproposed'"],
+  },
+  // `settle` waits only until the new roll has synced `enrol`, and not the old roll's decrees after it.
+  {
+    name: 'settles-before-window',
+    edit: [
+      `${SYNOD}/membership/roll-change.ts`,
+      'isDurableAtMajority(from - 1,',
+      'isDurableAtMajority(from - rolls.alpha,',
+    ],
+  },
+  // A president that was removed from the roll does not hand over, and its heartbeats prevent an election.
+  {
+    name: 'removed-president-stays',
+    edit: [`${SYNOD}/election/office.ts`, 'if (this.handOverIfRemoved(inHand)) return', ''],
+  },
+  // A pre-vote does not tell its receiver that it lacks decrees, so a readmitted priest never fetches its seat.
+  {
+    name: 'ask-tells-no-decrees',
+    edit: [
+      `${SYNOD}/election/election.ts`,
+      'this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)\n    this.presidentWatch.suspect(from.name)',
+      'this.presidentWatch.suspect(from.name)',
+    ],
+  },
 ]
