@@ -76,7 +76,7 @@ async function loggedLines() {
 /** A line without what differs from run to run: names, numbers, who was late, and what B3 has found. */
 const shapeOf = (line) =>
   LOG_LINE.exec(line)[2]
-    .replace(/(takes over|absent \().*| \(not from .*\)/, '$1')
+    .replace(/(takes over|absent \().*|; (?:later got|got no) Voted .*/, '$1')
     .replace(/\d+/g, '0')
     .replace(/(?:\b(?:alpha|beta|gamma|delta|epsilon)\b(?:, )?)+/g, 'NAMES')
 

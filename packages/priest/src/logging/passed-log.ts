@@ -45,8 +45,11 @@ interface Line {
   /** How many of its decrees are olive-days. */
   oliveDays: number
   readonly roll: Roll
-  /** For each member of the roll: how many of these decrees it has voted for, and the number of the last. */
-  readonly votes: { count: number; last: number }[]
+  /**
+   * For each member of the roll: how many of these decrees it has voted for, the number of the last, and whether one of
+   * its votes arrived before the decree had a majority.
+   */
+  readonly votes: { count: number; last: number; wasNeeded: boolean }[]
   readonly begunAt: number
   extendedAt: number
   passedAt: number | null
@@ -126,7 +129,7 @@ export class PassedLog {
         return
       }
       const kind = this.allowance.take(now) ? this.kindOf(decree) : null
-      const votes = roll.seats.map(() => ({ count: 0, last: from - 1 }))
+      const votes = roll.seats.map(() => ({ count: 0, last: from - 1, wasNeeded: false }))
       const line = { from, to, kind, oliveDays, roll, votes, begunAt: now, extendedAt: now, passedAt: null }
       this.lines.push(line)
       this.summary = kind === null ? line : null
@@ -157,6 +160,7 @@ export class PassedLog {
       const last = Math.min(to, line.to)
       const count = last - Math.max(from - 1, votes.last)
       if (count <= 0) continue
+      votes.wasNeeded ||= 2 * line.votes.filter((other) => other.last >= last).length <= line.votes.length
       votes.count += count
       votes.last = last
     }
@@ -196,25 +200,27 @@ export class PassedLog {
     const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
     const ballot = ballotText(this.ballot)
     const what = `${count === 1 ? 'decree' : 'decrees'} ${numbersText(from, to)}`
-    const others = notVoted.length === 0 ? '' : ` (not from ${notVoted.join(', ')})`
-    const steps = (voters: readonly string[]) =>
-      `sent BeginBallot, got Voted from ${voters.join(', ')}${others}, sent Success`
+    const steps = (inTime: string, afterwards: string) =>
+      `sent BeginBallot, got Voted from ${inTime}, sent Success${afterwards}${clause('got no Voted from', notVoted)}`
     const among = kind === null ? `${oliveDays} are olive-days: ` : ''
     const filling = oliveDays > 1 ? `; ${among}${OLIVE_DAYS}` : ''
-    if (kind !== null)
+    if (kind !== null) {
+      const needed = roll.seats.flatMap(({ name }, index) => (line.votes[index]?.wasNeeded === true ? name : []))
+      const late = voted.filter((name) => !needed.includes(name))
       // A sweep (the decree that deletes expired keys) is logged only at `debug`: while any key has a TTL, one may pass
       // each second.
       return this.log[kind === 'sweep' ? 'debug' : 'info'](
         { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
-        `passes ${what} (${kind}) in ballot ${ballot}: ${steps(voted)}${filling}`,
+        `passes ${what} (${kind}) in ballot ${ballot}: ${steps(needed.join(', '), clause('later got Voted from', late))}${filling}`,
       )
+    }
     const ms = Math.round(line.extendedAt - line.begunAt)
     const voters = votes.flatMap(([name, given]) =>
       given === 0 ? [] : given < count ? `${name} (for ${given})` : name,
     )
     this.log.info(
       { event: 'decrees passed', from, to, count, ms, ballot, voted, notVoted, votes: Object.fromEntries(votes) },
-      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${steps(voters)}${filling}`,
+      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${steps('a majority', clause('in all got Voted from', voters))}${filling}`,
     )
   }
 
@@ -227,3 +233,6 @@ export class PassedLog {
     return this.store?.nameOf(envelope.body) ?? 'write'
   }
 }
+
+const clause = (words: string, names: readonly string[]): string =>
+  names.length === 0 ? '' : `; ${words} ${names.join(', ')}`

@@ -184,6 +184,12 @@ describe('decrees', () => {
       ...kinds.map((kind, index) => ({ decree: first + index, kind, ballot, voted: THREE, notVoted: [] })),
       { decree: president.status.passed, voted: THREE.filter((name) => name !== two.name), notVoted: [two.name] },
     ])
+    const majority = THREE.filter((name) => name !== two.name).join(', ')
+    const steps = `sent BeginBallot, got Voted from ${majority}, sent Success`
+    expect(linesOf(president, 'decree passed').slice(-2)).toMatchObject([
+      { msg: expect.stringContaining(`${steps}; later got Voted from ${two.name}`) },
+      { msg: expect.stringContaining(`${steps}; got no Voted from ${two.name}`) },
+    ])
     expect(linesOf(one, 'decree passed')).toEqual([])
     expect(JSON.stringify(hosts.map(({ lines }) => lines))).not.toContain('hidden')
   })
@@ -210,7 +216,7 @@ describe('decrees', () => {
     expect(lines.length).toBeLessThan(30)
     const count = Number(lines.at(-2)?.count)
     expect(lines.slice(-3)).toMatchObject([
-      { event: 'decrees passed', voted: THREE },
+      { event: 'decrees passed', voted: THREE, msg: expect.stringContaining('from a majority, sent Success; ') },
       { event: 'decrees passed', votes: { [president.name]: count, [one.name]: count, [two.name]: count - 40 } },
       { event: 'decree passed', notVoted: [two.name] },
     ])
