@@ -34,6 +34,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
     for (const [name, describe] of Object.entries(command?.args ?? {})) line.positional(name, { describe })
     const help = await line.getHelp()
     printText(`${target.commands === COMMANDS ? mainHelp(help, target.argv.includes('--all')) : help}\n`)
+    if (command?.epilogue !== undefined) printText(`\n${command.epilogue}\n`)
     return EXIT.DONE
   }
   if (flags.version === true) return EXIT.DONE
@@ -298,7 +299,9 @@ const wrongUse = (what: string, path: string): ParliamentError =>
  */
 async function printCompletions(words: readonly string[]): Promise<number> {
   const [typed, current = ''] = [words.slice(0, -1), words.at(-1)]
-  const target = await findTarget(typed)
+  // For a group with a default command, `--help` selects the group itself, whose commands are wanted here.
+  const group = current.startsWith('-') ? null : await findTarget(['--help', ...typed])
+  const target = group?.command === null && group.argv.length === 1 ? { ...group, argv: [] } : await findTarget(typed)
   const offered = await parserFor(target, true).getCompletion([...target.argv, current])
   // If the next word is an argument or a flag's value, offer no flags: the shell would insert the dashes that they all
   // begin with. If nothing is offered, the shell completes file names.

@@ -34,6 +34,8 @@ export interface Command<S extends Settings = Settings> {
   needless?(args: readonly string[]): Settings
   /** Command lines without `parliament`, and what they do. */
   readonly examples: readonly (readonly [call: string, what: string])[]
+  /** Printed at the end of the help, with its line breaks. It is for advice that does not fit into an example. */
+  readonly epilogue?: string
   /** @returns the exit code. @throws ParliamentError */
   run(call: Call<S>): Promise<number>
 }

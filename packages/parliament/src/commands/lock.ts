@@ -42,9 +42,18 @@ export const lock = command({
   examples: [
     ['lock jobs/nightly -- node job.js', 'on one machine at a time; PARLIAMENT_TOKEN is the fencing token'],
     ['lock jobs/nightly --wait 0s -- node job.js', 'only if nobody else runs it'],
-    ['lock jobs/nightly --wait 0s --quiet -- node job.js', 'the same for cron, which mails all that is printed'],
+    ['lock jobs/nightly --wait 0s --quiet -- node job.js', 'the same, and silent if somebody does'],
     ['lock catalogue --shared -- node report.js', 'beside other readers, but never beside a writer'],
   ],
+  epilogue: `A lock keeps runs apart, but does not remember them: if cron starts a short job on three machines, it runs
+three times. To run it once a day, first claim the day. If that run fails, no other machine repeats it.
+
+  parliament cas ran/nightly/$(date -I) yes --if-absent --ttl 2d && parliament lock jobs/nightly -- ./job.sh
+
+Inside the job, this write fails with exit code 1 if the lock has been lost:
+
+  echo '{"if":[{"held":"jobs/nightly","token":'$PARLIAMENT_TOKEN'}],"then":[{"put":"k","value":"v"}]}' |
+    parliament decree transact`,
   run: async (call) => {
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')
     if (call.values.show) return await (await import('./show-lock.js')).showLock(name, call)
@@ -67,10 +76,10 @@ const GRACE_PART = 0.15
  */
 const DEAD_PART = 0.97
 /**
- * The guard process also stops the command if this process is frozen for this fraction of the TTL, even if the lease
- * was just renewed.
+ * The guard process gets a new deadline at this interval, as a fraction of the TTL. A lease may be renewed shortly
+ * before the deadline, and the guard must hear of that in time.
  */
-const STALL_PART = 0.52
+const BEAT_PART = 0.01
 const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT
 
 async function runLocked(name: string, call: Call<typeof settings>): Promise<number> {
@@ -79,7 +88,7 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
     warn(
       'on Windows, lock cannot end the processes that its command starts, so they may go on beside the next holder of the lock: run it in WSL 2',
     )
-  const runner = new CommandRunner({ graceMs: GRACE_PART * ttl, stallMs: STALL_PART * ttl, sharesSession: false })
+  const runner = new CommandRunner({ graceMs: GRACE_PART * ttl, beatMs: BEAT_PART * ttl, sharesSession: false })
   let isInterrupted = false
   const stopNoting = onSignals(() => {
     isInterrupted = true

@@ -7,13 +7,14 @@ import { type Deadline, deadlineOf } from './deadline.js'
 import { furtherStdio } from './descriptors.js'
 import { Guard, machineMs } from './guard.js'
 import { inputFile } from './input-file.js'
+import { processTable } from './process-table.js'
 import { ProcessTree } from './process-tree.js'
 
 export interface RunnerOptions {
   /** The time between SIGTERM and SIGKILL when a command is stopped. */
   readonly graceMs: number
-  /** Stop the command if this process pauses for this long. Default: never. */
-  readonly stallMs?: number
+  /** How often the guard, our watchdog process, gets a new deadline. Required for runs with `leftMs`. */
+  readonly beatMs?: number
   /**
    * Whether commands stay in our POSIX session, and so keep our terminal. If false, each gets a session of its own, by
    * which we can find even its orphaned processes.
@@ -26,7 +27,7 @@ export interface RunOptions {
   readonly variable: readonly [name: string, value: number]
   /** What the command reads on stdin. Default: our stdin. */
   readonly input?: readonly Uint8Array[]
-  /** Returns how soon the command must be dead. That grows as its lock is renewed. Requires `stallMs`. */
+  /** Returns how soon the command must be dead. That grows as its lock is renewed. */
   readonly leftMs?: () => number
 }
 
@@ -83,7 +84,7 @@ export class CommandRunner {
     const guard = this.#guard
     // Computes when the guard (our watchdog process) must stop the command. Read the clock before `leftMs`: if this
     // process pauses between the two, the deadline then gets earlier, not later.
-    const nextDeadline = () => deadlineOf(machineMs(), this.#options, leftMs?.())
+    const nextDeadline = () => (leftMs === undefined ? null : deadlineOf(machineMs(), graceMs, leftMs()))
     const deadline = nextDeadline()
     guard.tell({ ids: [], starting: variable.join('='), graceMs, deadline })
     try {
@@ -145,11 +146,6 @@ function start(file: string, args: readonly string[], options: SpawnOptions): Ch
   }
 }
 
-/**
- * How many times per `stallMs` we extend the deadline of the guard (our watchdog process). For `lock` that is every 1 %
- * of the TTL. A lease may be renewed shortly before the deadline, and the guard must hear of that in time.
- */
-const BEATS = 52
 /** The delay before explaining on a terminal that we are waiting for leftover processes. */
 const WONDER_MS = 2_000
 
@@ -170,8 +166,9 @@ class CommandRun {
   /** Null until a signal arrives. Resolves when all the command's processes have exited. */
   #following: Promise<void> | null = null
   #left: readonly number[] = []
-  /** Null unless the command is being stopped. */
-  #ending: { readonly done: Promise<void>; readonly killAt: number } | null = null
+  /** When SIGKILL is due, and a promise of the end. Both are null unless the command is being stopped. */
+  #killAt: number | null = null
+  #ended: Promise<void> | null = null
   /** The last deadline that the guard got in time. */
   #deadline: Deadline | null
   #hasStalled = false
@@ -182,22 +179,24 @@ class CommandRun {
     this.#child = child
     this.#guard = guard
     this.#options = options
-    this.#tree = new ProcessTree([pid])
+    // A signal may kill the parents that lead to a process, and this process may freeze just after sending it. So the
+    // guard is told of each scan before any signal follows.
+    this.#tree = new ProcessTree([pid], processTable, () => this.#tellGuard())
     this.#tellGuard()
   }
 
   get isEnding(): boolean {
-    return this.#ending !== null
+    return this.#killAt !== null
   }
 
   async outcome(): Promise<Outcome> {
-    const { stallMs } = this.#options
+    const { beatMs } = this.#options
     let stopBeats = () => {}
     const beat = () => {
       this.#tellGuard()
       // With this timer, unlike `setInterval`, pending I/O is handled first. A lease renewal that has already arrived
       // thus counts for the new deadline.
-      if (stallMs !== undefined) stopBeats = systemClock.after(stallMs / BEATS, beat)
+      if (beatMs !== undefined) stopBeats = systemClock.after(beatMs, beat)
     }
     beat()
     const [code, how] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals | null]
@@ -207,7 +206,7 @@ class CommandRun {
     const wonder = setTimeout(() => this.#explainWaiting(), WONDER_MS)
     await this.#following
     this.#tellGuard()
-    await this.#ending?.done
+    await this.#ended
     clearTimeout(wonder)
     stopBeats()
     return { exit: code ?? 128 + (how === null ? 0 : constants.signals[how]), hasStalled: this.#hasStalled }
@@ -226,18 +225,17 @@ class CommandRun {
   }
 
   end(): void {
-    if (this.#ending !== null) return
+    if (this.#killAt !== null) return
     const now = machineMs()
     // If this process was paused, a whole grace period from now could outlast the lock.
-    const killAt = Math.min(now + this.#options.graceMs, this.#deadline?.killAt ?? Number.POSITIVE_INFINITY)
-    this.#ending = { killAt, done: this.#tree.end(Math.max(0, killAt - now)) }
+    this.#killAt = Math.min(now + this.#options.graceMs, this.#deadline?.killAt ?? Number.POSITIVE_INFINITY)
+    this.#ended = this.#tree.end(Math.max(0, this.#killAt - now))
     this.#follow()
   }
 
   #follow(): void {
     this.#following ??= this.#tree.follow((left) => {
       this.#left = left
-      this.#tellGuard()
     })
   }
 
@@ -246,10 +244,8 @@ class CommandRun {
     const { ids } = this.#tree
     // The command is being stopped. Tell the guard process when SIGKILL is due, so that it does not grant a second
     // grace period if this process dies now.
-    if (this.#ending !== null) {
-      const { killAt } = this.#ending
-      return this.#guard.tell({ ids, graceMs: 0, deadline: { endAt: killAt, killAt } })
-    }
+    const killAt = this.#killAt
+    if (killAt !== null) return this.#guard.tell({ ids, graceMs: 0, deadline: { endAt: killAt, killAt } })
     const deadline = nextDeadline()
     // The new deadline may already be past after the machine has slept. This process then stops the command itself.
     const isOver = deadline !== null && deadline.endAt <= machineMs()

@@ -7,16 +7,11 @@ export interface Deadline {
 }
 
 /**
- * Returns the deadline as of `now`, or null without `stallMs`.
+ * Returns the deadline as of `now`. The command gets only half of its grace period. The other half lets the news of a
+ * late renewal reach the guard on a busy machine.
  *
- * @param leftMs how soon the command must be dead because its lock expires. If that time is short, the command gets
- * only half of its grace period. The other half lets the news of a late renewal reach the guard on a busy machine.
+ * @param leftMs how soon the command must be dead because its lock expires
  */
-export function deadlineOf(
-  now: number,
-  { graceMs, stallMs }: { readonly graceMs: number; readonly stallMs?: number },
-  leftMs = Number.POSITIVE_INFINITY,
-): Deadline | null {
-  if (stallMs === undefined) return null
-  return { endAt: now + Math.min(stallMs, leftMs - graceMs / 2), killAt: now + Math.min(stallMs + graceMs, leftMs) }
+export function deadlineOf(now: number, graceMs: number, leftMs: number): Deadline {
+  return { endAt: now + leftMs - graceMs / 2, killAt: now + leftMs }
 }

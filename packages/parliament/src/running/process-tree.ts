@@ -18,11 +18,16 @@ export class ProcessTree {
   /** The pids, and the ids of the process groups and sessions that the command has created. */
   #ids: ReadonlySet<number>
   readonly #table: () => readonly ProcessRow[]
+  readonly #onScan: () => void
 
-  /** @param ids the first process, or the `ids` of another tree */
-  constructor(ids: readonly number[], table = processTable) {
+  /**
+   * @param ids the first process, or the `ids` of another tree
+   * @param onScan called after each scan has updated the `ids`, and before any signal that rests on that scan
+   */
+  constructor(ids: readonly number[], table = processTable, onScan = () => {}) {
     this.#ids = new Set(ids)
     this.#table = table
+    this.#onScan = onScan
   }
 
   get ids(): number[] {
@@ -59,13 +64,23 @@ export class ProcessTree {
     let isGraceOver = graceMs === 0
     const timer = setTimeout(() => {
       isGraceOver = true
-      this.signal('SIGKILL')
+      this.#kill()
     }, graceMs)
-    if (!isGraceOver) this.signal('SIGTERM')
+    if (isGraceOver) this.#kill()
+    else this.signal('SIGTERM')
     await this.follow(() => {
       if (isGraceOver) this.signal('SIGKILL')
     })
     clearTimeout(timer)
+  }
+
+  /**
+   * A scan takes time on a machine with many processes, and the known ones must not work meanwhile. They are stopped
+   * and not yet killed, since their death would cut the links to children that no scan has found yet.
+   */
+  #kill(): void {
+    for (const id of this.#ids) if (!send(-id, 'SIGSTOP')) send(id, 'SIGSTOP')
+    this.signal('SIGKILL')
   }
 
   #look(): ProcessRow[] {
@@ -80,6 +95,7 @@ export class ProcessTree {
     const found = rows.filter(belongs)
     const used = found.flatMap(({ pid, group, session }) => [pid, group, session ?? pid])
     this.#ids = new Set(used.filter((id) => ids.has(id)))
+    this.#onScan()
     return found
   }
 

@@ -374,6 +374,12 @@ describe('a shell that completes', () => {
       ['linearizable', 'local'],
     ],
     [['status', '-'], ['--watch']],
+    [
+      ['roll', ''],
+      ['add', 'show'],
+    ],
+    [['account', 'ro'], ['rotate']],
+    [['roll', '--'], ['--at']],
   ])('%j is offered %j', async (words, offered) => {
     const { code, stdout } = await completions(...words)
     expect(code).toBe(0)

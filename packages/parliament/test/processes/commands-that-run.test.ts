@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { machineMs } from '../../src/running/guard.js'
 import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
@@ -148,6 +149,20 @@ describe('nothing that a command has started runs beside the next holder', () =>
     expect((await end(holder)).code).toBe(3)
   })
 
+  test('when the command line is stopped just after its own SIGTERM, which has ended the parent of a job', async () => {
+    const stops = `const { kill } = process
+      process.kill = (pid, how) => [kill(pid, how), how === 'SIGTERM' && kill(process.pid, 'SIGSTOP')][0]`
+    writeFileSync(terminal.path('stops.cjs'), stops)
+    const env = { NODE_OPTIONS: '--require ./stops.cjs' }
+    const holder = hold('just-after', 'setsid sh job.sh; echo done', ['--ttl', '3s'], { env })
+    const job = await jobOf(holder)
+    process.kill(priest, 'SIGSTOP')
+    await allEnd(job).finally(() => {
+      process.kill(priest, 'SIGCONT')
+      holder.kill('SIGKILL')
+    })
+  })
+
   test('when the command line is stopped while a renewal is unanswered; a late answer does not hide that', async () => {
     const holder = hold('late', `trap 'exit 0' TERM; echo "job $$"; sleep 60 & wait`, ['--ttl', '4s'])
     const job = await jobOf(holder)
@@ -206,6 +221,17 @@ test('a command outlives its TTL, also if a renewal is answered late', async () 
   await sleep(3_200)
   process.kill(priest, 'SIGCONT')
   expect(await end(holder)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('a command outlives a pause of the command line that its lock outlasts', async () => {
+  const holder = hold('paused', 'sh job.sh', ['--ttl', '12s'])
+  const job = await jobOf(holder)
+  holder.kill('SIGSTOP')
+  // The lock is lost after 9.6 s without a renewal.
+  await sleep(6_600)
+  holder.kill('SIGCONT')
+  finish(job)
+  expect(await end(holder)).toMatchObject({ code: 0, stdout: `job ${job}\n` })
 })
 
 test('a stopped guard is replaced before it can resume with outdated orders', async () => {
@@ -348,6 +374,24 @@ test('--quiet says nothing if others hold the lock, and gives an outage an exit 
   expect(existsSync(terminal.path('ran'))).toBe(false)
 })
 
+test('the lines in the help of lock run a job once on three machines, and fence its write', async () => {
+  const { stdout } = await terminal.run(['lock', '--help'])
+  const [cron, fenced] = [/^ +parliament cas .*/m, /^ +echo .*\n.*/m].map((line) => line.exec(stdout)?.[0] ?? 'false')
+  const manual = readFileSync(resolve('docs/reference/COMMANDS.md'), 'utf8')
+  for (const line of `${cron}\n${fenced}`.split('\n')) expect(manual).toContain(line.trim())
+  writeFileSync(terminal.path('parliament'), `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"`, { mode: 0o755 })
+  writeFileSync(terminal.path('nightly.sh'), `#!/bin/sh\necho $PARLIAMENT_TOKEN >> tokens\n${fenced}`, { mode: 0o755 })
+  const run = async (shell: string, more = {}) => {
+    const env = { PARLIAMENT_AT: at[1] ?? '', PATH: `${terminal.folder}:${process.env.PATH}`, ...more }
+    return (await terminal.run([], { shell: shell.replace('job.sh', 'nightly.sh'), env })).code
+  }
+  expect([await run(`${cron}`), await run(`${cron}`), await run(`${cron}`)]).toEqual([0, 5, 5])
+  const tokens = readFileSync(terminal.path('tokens'), 'utf8').trim().split('\n')
+  expect([tokens.length, (await citizen.get('k')).value]).toEqual([1, 'v'])
+  await citizen.delete('k')
+  expect([await run(`${fenced}`, { PARLIAMENT_TOKEN: tokens[0] }), (await citizen.get('k')).value]).toEqual([1, null])
+}, 60_000)
+
 describe('watch', () => {
   const watch = (key: string, script: string, options?: StartOptions) =>
     terminal.start(['watch', key, '--prefix', ...at, '--', 'sh', '-c', script], options)
@@ -401,6 +445,20 @@ test.each([
   const job = await jobOf(running)
   await soon('the end of all', new ProcessTree([running.pid], table).end(50))
   expect(runs(job)).toBe(false)
+})
+
+test('known processes stand still during the scan before SIGKILL, and so still lead to their children', async () => {
+  const running = terminal.start([], { shell: `exec setsid sh -c 'setsid sh job.sh; echo done'` })
+  const job = await jobOf(running)
+  const isStopped = () => readFileSync(`/proc/${running.pid}/stat`, 'utf8').includes(') T ')
+  let wasStopped: boolean | undefined
+  const slowTable = () => {
+    for (const end = performance.now() + 3_000; wasStopped === undefined && !isStopped() && performance.now() < end; );
+    wasStopped ??= isStopped()
+    return tableOfProc()
+  }
+  await soon('the end of all', new ProcessTree([running.pid], slowTable).end(0))
+  expect([wasStopped, runs(job)]).toEqual([true, false])
 })
 
 test.each([tableOfProc, tableOfPs])('a zombie that nobody reaps does not count as running: %p', async (table) => {
