@@ -55,7 +55,7 @@ class _Turn:
     """
 
     def __init__(self):
-        self._changed, self._queue, self._pid = threading.Condition(), [], os.getpid()
+        self._changed, self._queue = threading.Condition(), []
 
     def take(self, name, wait):
         me = threading.current_thread()
@@ -73,8 +73,6 @@ class _Turn:
                 raise
 
     def leave(self):
-        if os.getpid() != self._pid:
-            return  # A forked child has no waiters, and may have inherited the condition in a locked state.
         with self._changed:
             del self._queue[0]
             self._changed.notify_all()
@@ -85,7 +83,7 @@ class _Grant:
 
     def __init__(self, lease, token, valid_until):
         self.lease, self.token, self.valid_until = lease, token, valid_until
-        self.done, self.turn = threading.Event(), None
+        self.done, self.turn, self.pid = threading.Event(), None, os.getpid()
 
 
 class Lock:
@@ -137,6 +135,8 @@ class Lock:
         return self
 
     def __exit__(self, kind, error, trace):
+        if self._grant.pid != os.getpid():
+            return  # A forked child is leaving its parent's block, and the parent still holds the lock.
         try:
             if error is None:
                 self.check()

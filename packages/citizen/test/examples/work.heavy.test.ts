@@ -107,6 +107,56 @@ test('an item whose work throws stays, is retried after a pause, and does not ho
   expect([console.error.mock.calls, await day.values('to-ship/')]).toEqual([[[error], [error]], ['bad']])
 })
 
+test('items that have failed wait for the others, and are then retried in turn', async () => {
+  const day = await calmDay()
+  const bad = Array.from({ length: 10 }, (_, i) => `bad-${i}`)
+  await day.soon(day.shop.putAll(items(bad)))
+  const ship = jest.fn(async (value: string) => value !== 'new' && Promise.reject(new Error('no such address')))
+  const { stop } = startWorker(day, 'ada', ship)
+  await day.pass(11_500)
+  await day.soon(day.shop.putAll(items(['new'])))
+  await day.pass(2_500)
+  expect(await day.values('to-ship/')).toEqual(bad)
+  await day.pass(20_000)
+  await stop()
+  const tried = ship.mock.calls.map(([value]) => value).filter((value) => value !== 'new')
+  expect(tried.slice(0, 20)).toEqual([...bad, ...bad])
+  expect(tried.length).toBeLessThan(25)
+})
+
+test('a key that comes back after its failed item was deleted is a new item', async () => {
+  const day = await calmDay()
+  await day.soon(day.shop.putAll(items(['a', 'b'])))
+  const ship = jest.fn(async (value: string) => value !== 'new' && Promise.reject(new Error('no such address')))
+  const { stop } = startWorker(day, 'ada', ship)
+  await day.island.until(() => ship.mock.calls.length === 2)
+  await day.soon(day.shop.delete('to-ship/b'))
+  await day.island.until(() => ship.mock.calls.length === 3)
+  await day.soon(
+    day.shop.putAll([
+      ['to-ship/b', 'new'],
+      ['to-ship/c', 'c'],
+    ]),
+  )
+  await day.island.until(() => ship.mock.calls.length === 5)
+  await stop()
+  expect(ship.mock.calls.map(([value]) => value)).toEqual(['a', 'b', 'a', 'new', 'c'])
+})
+
+test('each error of the work is reported and ends no worker, even with the code CLOSED or at a shutdown', async () => {
+  const day = await calmDay()
+  await day.soon(day.shop.putAll(items(['1', '2'])))
+  const [closed, late] = [Object.assign(new Error('another client'), { code: 'CLOSED' }), new Error('late')]
+  const ship = jest.fn(async (value: string) => {
+    if (value === '2') await day.pause(500)
+    throw value === '1' ? closed : late
+  })
+  const { console, stop } = startWorker(day, 'ada', ship)
+  await day.island.until(() => ship.mock.calls.length === 2)
+  await stop()
+  expect(console.error.mock.calls).toEqual([[closed], [late]])
+})
+
 test('an item with an empty value is worked off like any other', async () => {
   const day = await calmDay()
   await day.soon(day.shop.put('to-ship/empty', ''))

@@ -288,7 +288,7 @@ assert child.exitcode == 0`
     expect(requestsOf('end')).toHaveLength(5)
   })
 
-  test('a forked child can leave the block, even if another thread was changing the queue at the fork', async () => {
+  test('a forked child that leaves the block releases nothing, even if another thread was changing the queue', async () => {
     const job = `
 import os, signal
 from concurrent.futures import ThreadPoolExecutor
@@ -302,6 +302,7 @@ with lock() as held, ThreadPoolExecutor(1) as other:
     other.submit(mutex.release).result()
     assert os.wait()[1] == 0`
     await runJob({}, 15, job)
+    expect(requestsOf('end')).toHaveLength(1)
   })
 
   test('a Lock builds no opener before its first request, since that reads SSL_CERT_FILE', async () => {
