@@ -228,6 +228,12 @@ describe('the replay', () => {
     ])
   })
 
+  test('does not call a decree proposed, since the ledgers beside it already have that decree', () => {
+    const replay = new LetterReplay()
+    replay.advance(0, presiding(3, 7))
+    expect(replay.advance(1, presiding(3, 8))?.tally).toMatchObject({ title: 'decree 8', note: 'replay' })
+  })
+
   test('keeps its pace under load, and goes on with the latest decree', () => {
     expect(drawn(STEP_MS / 2, ...[1, 100, 200, 300, 400, 500].map((decree) => presiding(3, decree)))).toEqual([
       null,

@@ -263,7 +263,15 @@ describe("behind a proxy of the page's own origin", () => {
     expect(await browser.search(MINUTE)).toBeLessThan(1_000)
   })
 
+  test('that demands the password of the page by Digest, with a new nonce each time, an outage costs few sockets', async () => {
+    let nonce = 0
+    browser.login = () => answer(401, `Digest realm="site", nonce="${++nonce}", qop="auth", opaque="${nonce}"`)
+    await browser.outage(502, MINUTE)
+    expect(browser.sockets).toBeLessThanOrEqual(15)
+  })
+
   test.each([
+    ['another password', 'Digest realm="operators", nonce="1"', answer(401, 'Digest realm="site", nonce="1"')],
     ['no password', 'Basic realm="operators"', answer(200)],
     ['no password', 'negotiate', answer(200)],
     ['another password', 'Basic realm="operators"', answer(401, 'Basic realm="site"')],

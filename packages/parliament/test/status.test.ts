@@ -288,6 +288,16 @@ test('a priest that is known inside by its host and outside by a port is shown a
   ])
 })
 
+test('a frozen priest is shown at the address that keeps us waiting, not at one that refuses at once', async () => {
+  const { ask } = world({ 'ws://alpha:1': ALPHA }, { beta: 'ws://127.0.0.1:2' })
+  const frozenAt = async (frozen: string) => {
+    const askFrozen = (url: string) => (url === frozen ? Promise.resolve('silent' as const) : ask(url))
+    return (await survey(addresses(['ws://alpha:1', 'ws://beta:1']), askFrozen)).slice(1).map(({ url }) => url)
+  }
+  expect(await frozenAt('ws://beta:1')).toEqual(['ws://beta:1'])
+  expect(await frozenAt('ws://127.0.0.1:2')).toEqual(['ws://127.0.0.1:2'])
+})
+
 describe('of two parliaments that both have an alpha and a beta', () => {
   const near = { alpha: 'ws://near:1', beta: 'ws://near:2' }
   const far = { alpha: 'ws://far:1', beta: 'ws://far:2' }

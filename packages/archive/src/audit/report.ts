@@ -170,6 +170,9 @@ const rangeOf = ({ from, passedTo }: AuditReport): string => {
   return from > passedTo ? `after ${passedTo}` : `${from} to ${passedTo}`
 }
 
+const sampleOf = ({ from, passedTo, invariantNumbers }: AuditReport): string =>
+  invariantNumbers < passedTo - from + 1 ? `, a sample of the ${passedTo - from + 1}` : ''
+
 const MEANINGS: Readonly<Record<Check, (range: string, report: AuditReport) => string>> = {
   founding: () => 'all ledgers belong to one founding',
   ledger: (_, { unread }) => `every ledger can be believed${unread.length === 0 ? '' : ', as far as it can be read'}`,
@@ -185,7 +188,7 @@ const MEANINGS: Readonly<Record<Check, (range: string, report: AuditReport) => s
       : `a majority holds each decree that passed; whether one voted for it is unknown for ${unknownVotersOf(report.rolls)}, since ${lackOf(report)}`,
   'exactly once': () => 'no petition was carried out twice',
   invariant: (_, report) =>
-    `${report.isInvariantByBooks ? 'I1 to I5 and I7' : 'I1, I2 and I3'} of the appendix hold for ${report.invariantNumbers} decree numbers`,
+    `${report.isInvariantByBooks ? 'I1 to I5 and I7' : 'I1, I2 and I3'} of the appendix hold for ${report.invariantNumbers} decree numbers${sampleOf(report)}`,
   trace: (_, { hasBothForms }) =>
     `every line of the messagebooks that can be read is a step that its author was allowed${hasBothForms ? '; only numbers and ballots were compared, since some books have decrees whole and some as digests' : ''}`,
 }

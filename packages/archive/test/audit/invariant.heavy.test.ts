@@ -172,6 +172,14 @@ describe('appendix: I1 to I7 over ledgers and messagebooks', () => {
     expect(prose).toContainEqual(expect.stringMatching(/✓ trace: .* numbers and ballots .* whole .* digests/))
   })
 
+  test('the report says so if only a sample of the numbers was checked', () => {
+    const report = audit(diskOf(sound()), '/island')
+    const lineFor = (passedTo: number) =>
+      [...(report === null ? [] : auditProse({ ...report, passedTo }))].find((line) => line.includes('invariant:'))
+    expect(lineFor(5)).toMatch(/hold for 5 decree numbers$/)
+    expect(lineFor(1_200)).toMatch(/hold for 5 decree numbers, a sample of the 1200$/)
+  })
+
   test('the report says for how many numbers they were checked, and which could be checked without books', () => {
     const report = audit(diskOf(sound()), '/island')
     expect(report?.invariantNumbers).toBe(5)

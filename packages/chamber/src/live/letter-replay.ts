@@ -80,7 +80,7 @@ export class LetterReplay {
     return [
       {
         letters: this.letters('BeginBallot', president, voters, decree),
-        tally: { ...votesOn(passed), note: 'proposed', counted: [] },
+        tally: { ...votesOn(passed), note: 'replay', counted: [] },
         text: `Replay of decree ${decree}: ${president.name} sends BeginBallot, and asks for votes.`,
       },
       {

@@ -144,7 +144,7 @@ export class PriestProcess {
     child.once('error', (error) =>
       logger.error({ event: 'priest not started', priest: this.name }, `cannot be started: ${error.message}`),
     )
-    child.once('close', (code) => this.ended(code, since))
+    child.once('close', (code, signal) => this.ended(code, since, signal))
     onPid(child.pid ?? null)
     logger.info({ event: 'priest started', priest: this.name, pid: child.pid }, 'started')
   }
@@ -227,7 +227,7 @@ export class PriestProcess {
     }
   }
 
-  private ended(code: number | null, since: number): void {
+  private ended(code: number | null, since: number, signal: NodeJS.Signals | null = null): void {
     const { clock, logger, folder, onPid, onExit, onStopped } = this.options
     const wasChild = this.state.state === 'child'
     this.isFrozen = false
@@ -235,9 +235,10 @@ export class PriestProcess {
     this.shortLives = isShort ? this.shortLives + 1 : 0
     this.usageExits = isShort && code === USAGE_EXIT ? this.usageExits + 1 : 0
     this.become({ state: 'none' })
-    const fields = { event: 'priest ended', priest: this.name, code }
-    if (this.isLeaving || this.isKilled) logger.info(fields, 'ended')
-    else logger.warn(fields, 'ended although nobody told it to')
+    const fields = { event: 'priest ended', priest: this.name, code, signal: signal ?? undefined }
+    const text = signal === null ? 'ended' : `ended by ${signal}`
+    if (this.isLeaving || this.isKilled) logger.info(fields, text)
+    else logger.warn(fields, `${text} although nobody told it to`)
     onPid(null)
     // The child found the lock taken: someone has just started this priest by hand.
     if (wasChild && code === USAGE_EXIT && this.isLocked()) return this.adopt(this.connectedPid)

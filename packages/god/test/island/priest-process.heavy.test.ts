@@ -379,11 +379,11 @@ describe('a priest whose lock is held', () => {
   })
 })
 
-test('the end of a priest is logged as a warning, unless it was meant to end', async () => {
-  const levels: number[] = []
+test('the end of a priest is logged with its signal, and as a warning unless it was meant to end', async () => {
+  const lines: object[] = []
   const note = (line: string) => {
-    const { event, level } = JSON.parse(line)
-    if (event === 'priest ended') levels.push(level)
+    const { event, level, signal, msg } = JSON.parse(line)
+    if (event === 'priest ended') lines.push({ level, signal, msg })
   }
   const logger = pino({}, { write: note })
   const priest = fixture.process(LIVES, { logger, restarts: false })
@@ -394,5 +394,8 @@ test('the end of a priest is logged as a warning, unless it was meant to end', a
     priest.signal('SIGKILL')
     await fixture.changes(before + 2)
   }
-  expect(levels).toEqual([40, 30])
+  expect(lines).toEqual([
+    { level: 40, signal: 'SIGKILL', msg: 'ended by SIGKILL although nobody told it to' },
+    { level: 30, signal: 'SIGKILL', msg: 'ended by SIGKILL' },
+  ])
 })

@@ -41,4 +41,6 @@ export async function probe(page: ProbingPage, url: string, signal: AbortSignal)
   return (await head(url, { redirect: 'manual', credentials: 'same-origin' })).status
 }
 
-const challengeOf = ({ headers }: Answer): string => headers.get('www-authenticate') ?? ''
+/** Returns what a refusal asks for, without the parameters that Digest changes with each response. */
+const challengeOf = ({ headers }: Answer): string =>
+  (headers.get('www-authenticate') ?? '').replace(/\b(?:nonce|opaque)="[^"]*"/gi, '')

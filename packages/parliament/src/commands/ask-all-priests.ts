@@ -53,11 +53,12 @@ interface Identity {
 
 /**
  * Queries the priests at `addresses` and all priests that they know of, each address once.
- * @param ask returns null if no priest answers at the address, and 'absent' for a priest that was made absent
+ * @param ask returns 'absent' for a priest that was made absent, 'silent' if the time for an answer has run out, and
+ * null if no priest is at the address
  */
 export async function survey(
   addresses: PriestAddresses,
-  ask: (url: string) => Promise<StatusAnswer | 'absent' | null>,
+  ask: (url: string) => Promise<StatusAnswer | 'absent' | 'silent' | null>,
 ): Promise<StatusLine[]> {
   const reached = new Map<string, StatusLine>()
   /** Who should be at an address, as `island.json` or another priest says. */
@@ -65,7 +66,7 @@ export async function survey(
     [...addresses.names].map(([url, name]) => [url, { parliament: null, name }]),
   )
   const answers = await askEachPriest(addresses.urls, ask, (answer) => {
-    if (answer === null || answer === 'absent') return []
+    if (answer === null || typeof answer === 'string') return []
     const { status, parliament, priests } = answer
     // A priest may answer at several addresses. It reports the same URL at each of them.
     reached.set(`${parliament} ${status.name} ${status.url}`, { ...status, absent: !status.present, parliament })
@@ -78,16 +79,22 @@ export async function survey(
     return others.map(([, otherUrl]) => otherUrl)
   })
   const known: Identity[] = [...reached.values()]
-  const missing = [...answers].flatMap(([url, answer]) => {
-    const absent = answer === 'absent'
-    if (answer !== null && !absent) return []
-    const identity = expected.get(url) ?? { parliament: null, name: nameInUrl(url, expected) }
-    // Do not report a priest as missing if it answered at another address, or if the address was only a guess.
-    if (identity.name === null ? addresses.guessed && !absent : known.some((other) => mayBeSame(other, identity)))
-      return []
-    known.push(identity)
-    return [untoldLine(url, identity.name, absent)]
-  })
+  // A priest with several addresses is shown at the first of these that is its own. So begin with those where it may
+  // really listen, and among equals with those that the user has given.
+  const rankOf = (url: string) =>
+    2 * ['absent', 'silent', null].indexOf(answers.get(url) as string | null) + (addresses.urls.includes(url) ? 0 : 1)
+  const failed = [...answers].flatMap(([url, answer]) => (answer === null || typeof answer === 'string' ? url : []))
+  const missing = failed
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+    .flatMap((url) => {
+      const absent = answers.get(url) === 'absent'
+      const identity = expected.get(url) ?? { parliament: null, name: nameInUrl(url, expected) }
+      // Do not report a priest as missing if it answered at another address, or if the address was only a guess.
+      if (identity.name === null ? addresses.guessed && !absent : known.some((other) => mayBeSame(other, identity)))
+        return []
+      known.push(identity)
+      return [untoldLine(url, identity.name, absent)]
+    })
   const sortKey = ({ name, url }: StatusLine) => `${name ?? url} ${url}`
   return [...reached.values(), ...missing].sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
@@ -226,7 +233,7 @@ export async function surveyPriests(
     const status = statusIn(answer)
     if (answer.isUnsure) unsure.add(url)
     else if (secretError !== null) secretErrors.set(url, secretError)
-    if (status === null || welcome === null) return isAbsent ? 'absent' : null
+    if (status === null || welcome === null) return isAbsent ? 'absent' : answer.isLate === true ? 'silent' : null
     return { status, parliament: welcome.parliament, priests: welcome.priests }
   })
   const [secretError] = secretErrors.values()

@@ -118,8 +118,8 @@ export const god = command({
     const log = await openStderrLog(values)
     outliveReaders()
     const stops: ((() => void) | undefined)[] = []
-    const say = (fields: { readonly event: string; readonly [name: string]: string }, text: string) =>
-      values.greet && !json ? log.info(fields, text) : print(json, fields, text)
+    const say = (fields: { readonly event: string; readonly [name: string]: string }, result: string, text = result) =>
+      values.greet && !json ? log.info(fields, text) : print(json, fields, result)
     const peers = new Map<Name, string>()
     const ending = new AbortController()
     stops.push(() => ending.abort())
@@ -138,7 +138,8 @@ export const god = command({
         listener: {
           onMet: ({ name, address }) => peers.set(name, address.peer),
           onLost: (name) => peers.delete(name),
-          onFounded: ({ parliament }) => say({ event: 'founded', parliament }, `parliament ${parliament}`),
+          onFounded: ({ parliament }) =>
+            say({ event: 'founded', parliament }, `parliament ${parliament}`, 'the founding is complete'),
           onStopped: (why) => reject(new ParliamentError('USAGE', why)),
           onDown: async () => {
             await god.dismissAll()
