@@ -420,7 +420,7 @@ export class LegislatorCore {
         this.context.rolls.applied(event.upTo, event.rolls)
         this.context.lawBehind = event.behind ?? 0
         this.context.plan = event.plan ?? this.context.plan
-        if (event.level !== undefined) this.featureLevel.reached(event.level)
+        if (event.level !== undefined) this.rollDecrees.levelReached(event.level)
         if (event.rolls.length > 0) this.seat.take(event.rolls)
         return
       case 'Preside':

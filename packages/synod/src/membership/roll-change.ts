@@ -81,6 +81,11 @@ export class RollChanger {
     else if (this.check?.after !== plan.changedAt) this.check = { after: plan.changedAt, beat }
   }
 
+  /** Discards the readiness check, so that the priests must answer a later heartbeat. */
+  checkAgain(): void {
+    this.check = null
+  }
+
   /**
    * Whether the roll change can be proposed. Petitions wait while this is true, because its decree is proposed together
    * with no-ops that fill the whole pipeline.

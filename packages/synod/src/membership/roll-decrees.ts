@@ -128,6 +128,12 @@ export class RollDecrees {
     this.president.propose(inHand, [{ decree, tag: null }])
   }
 
+  /** A higher level locks out newcomers of an older release, so their earlier answers no longer show readiness. */
+  levelReached(level: number): void {
+    if (!this.featureLevel.hasReached(level)) this.president.inHand?.rollChanger.checkAgain()
+    this.featureLevel.reached(level)
+  }
+
   /** Handles a learner's answer to a heartbeat. */
   seatWanted(from: Identity, message: SeatWanted): void {
     const { inHand } = this.president

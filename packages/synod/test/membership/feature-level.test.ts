@@ -1,10 +1,11 @@
+import { chanceOf } from '../../../../testing/chance.js'
 import { birthOf, messageText, nameOf, type Seat } from '../../src/index.js'
 import type { LegislatorContext } from '../../src/legislator-context.js'
 import { FeatureLevel } from '../../src/membership/feature-level.js'
 import { Rolls } from '../../src/membership/rolls-in-force.js'
 import type { ReplicaProgress } from '../../src/president/replica-progress.js'
 import { Chamber } from '../support/chamber.js'
-import { beat, laterRollOvertakes } from '../support/scenarios.js'
+import { beat, laterRollOvertakes, pass } from '../support/scenarios.js'
 
 const seat = (name: string, digit: string): Seat => ({
   name: nameOf(name),
@@ -90,4 +91,31 @@ test('a president that learns of a raise only from a later roll takes no petitio
   chamber.vote('gamma', 'beta', 'delta')
   expect(chamber.level('gamma')).toBe(2)
   expect(chamber.core('gamma').petitionRoom).toBeGreaterThan(0)
+})
+
+test('a newcomer that a raise has locked out is not put on the roll, although it was ready just before', () => {
+  const chamber = new Chamber({ changesRoll: true, latestLevel: 2, alpha: 4, silent: true })
+  chamber.crash('beta')
+  chamber.restart('beta', { latestLevel: 1 })
+  chamber.install('alpha', ['beta', 'gamma'])
+  chamber.petition('alpha', 'want 0 alpha beta')
+  expect(chamber.live(10_000, chanceOf(1), () => chamber.law('alpha').includes('settle 3'))).toBe(true)
+  chamber.crash('gamma')
+  chamber.wipe('gamma')
+  chamber.restart('gamma', { latestLevel: 1 })
+  chamber.live(500, chanceOf(1))
+  chamber.petition('alpha', 'want 3 alpha gamma')
+  chamber.settleAll()
+  // beta is upgraded. While the raise waits for its vote, gamma confirms that it is ready.
+  chamber.crash('beta')
+  chamber.restart('beta')
+  for (let i = 0; i < 5; i++) beat(chamber, 'alpha', 'beta', 'gamma')
+  expect(chamber.core('alpha').readinessOf(GAMMA.name)?.state).toBe('ready')
+  // The chamber has no handshake that could refuse gamma, so gamma is stopped instead.
+  chamber.crash('gamma')
+  chamber.settleAll()
+  expect(chamber.level('alpha')).toBe(2)
+  expect(pass(chamber, 'x', chanceOf(1))).toBe(true)
+  chamber.restart('gamma')
+  expect(chamber.live(10_000, chanceOf(1), () => chamber.core('gamma').state === 'legislator')).toBe(true)
 })
