@@ -5,7 +5,7 @@ import { ElectionTime } from './election/election-backoff.js'
 import { invariant } from './invariant.js'
 import type { RollPlan, Rolls } from './membership/rolls-in-force.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
-import type { Identity, Name } from './names.js'
+import type { Birth, Identity, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
 import type { Bounds, Timing } from './timeouts-and-limits.js'
 import { NOTHING_IN_TRANSIT, type TransitOf } from './transit.js'
@@ -66,7 +66,8 @@ export class LegislatorContext {
   /** The law's membership change state; null while the feature level allows no changes. */
   plan: RollPlan | null = null
 
-  private readonly connected = new Set<Name>()
+  /** The connected peers, each with the birth in its last handshake. */
+  private readonly connected = new Map<Name, Birth>()
   private gathered: Effects = noEffects()
 
   constructor(options: {
@@ -163,7 +164,7 @@ export class LegislatorContext {
 
   /** Returns the connected priests that are on no roll. They learn all decrees, but count in no quorum. */
   learners(): Name[] {
-    return [...this.connected].filter((name) => !this.rolls.knows(name))
+    return [...this.connected.keys()].filter((name) => !this.rolls.knows(name))
   }
 
   others(): Name[] {
@@ -174,10 +175,16 @@ export class LegislatorContext {
     return this.connected.has(name)
   }
 
-  linkChanged(name: Name, isLost: boolean): void {
+  /** Whether the priest that is connected under this name has another ledger. */
+  isConnectedAsOther({ name, birth }: Identity): boolean {
+    return (this.connected.get(name) ?? birth) !== birth
+  }
+
+  /** @param birth null if the connection was lost */
+  linkChanged(name: Name, birth: Birth | null): void {
     this.connected.delete(name)
-    if (!isLost) this.connected.add(name)
-    const [first] = this.connected
+    if (birth !== null) this.connected.set(name, birth)
+    const [first] = this.connected.keys()
     if (this.connected.size > CONNECTED_MAX && first !== undefined) this.connected.delete(first)
   }
 

@@ -390,7 +390,7 @@ export class LegislatorCore {
       case 'Received':
         return this.receive(event.from, event.message)
       case 'PeerMet':
-        this.context.linkChanged(event.peer.name, false)
+        this.context.linkChanged(event.peer.name, event.peer.birth)
         this.election.peerMet(event.peer.name)
         this.catchingUp.linkChanged(event.peer.name, false)
         this.participation.peerMet(event.peer)
@@ -401,7 +401,7 @@ export class LegislatorCore {
       case 'Unreadable':
         return this.office.cannotSupply(event.number)
       case 'PeerLost':
-        this.context.linkChanged(event.name, true)
+        this.context.linkChanged(event.name, null)
         this.participation.peerLost(event.name)
         this.catchingUp.linkChanged(event.name, true)
         return this.election.peerLost(event.name, event.refused)

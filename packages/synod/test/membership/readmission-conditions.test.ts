@@ -1,7 +1,7 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { birthOf, type Message, TIMING } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
-import { beat, catchUp, late, lose, losesGamma, pass } from '../support/scenarios.js'
+import { beat, catchUp, late, lose, losesGamma, pass, presidedOver } from '../support/scenarios.js'
 
 const OTHERS = ['beta', 'gamma']
 
@@ -439,4 +439,12 @@ alpha receives from gamma: SeatWanted, holds up to 1
     ])
     expect(chamber.core('alpha').roll.map(({ incarnation }) => incarnation)).toEqual([1, 1, 2])
   })
+})
+
+test('the writes that a priest forwards with its new ledger do not make its lost ledger seem present', () => {
+  const chamber = presidedOver()
+  beat(chamber, 'alpha', ...OTHERS)
+  lose(chamber, 'gamma')
+  chamber.transit = (at, peer) => (at === 'alpha' && peer === 'gamma' ? { arrivedAt: chamber.now } : {})
+  expect(chamber.live(3_000, chanceOf(1), () => allCount(chamber))).toBe(true)
 })
