@@ -22,12 +22,23 @@ export const AGREEMENT = [
     also: [[CONTEXT, 'invariant(order >= 0, ', 'invariant(true, ']],
     test: [`${TESTS}/faults.heavy.test.ts`, 'a late proposal of a deposed president'],
   },
+  plantedBug('vote-without-promise', [`${TESTS}/faults.heavy.test.ts`, 'raises nextBal, in the ledger too']),
+  {
+    name: 'last-vote-of-any-ballot',
+    edit: [
+      `${SYNOD}/president/president.ts`,
+      ' || !sameBallot(message.ballot, inHand.ballot)) return\n    const { lastVotes',
+      ') return\n    const { lastVotes',
+    ],
+    test: [`${TESTS}/guarantees.test.ts`, 'a LastVote that arrives only in its candidate'],
+  },
   plantedBug('b3-takes-any-vote', [`${TESTS}/president/b3-and-gaps.test.ts`, 'also if most votes are for another']),
   {
     name: 'partial-last-vote',
     edit: [`${SYNOD}/president/b3-and-gaps.ts`, 'isIn(number, page) && page.to === null)', 'page.from <= number)'],
     test: [`${TESTS}/guarantees.test.ts`, 'on a later page of a LastVote'],
   },
+  plantedBug('covers-passed-numbers', [`${TESTS}/president/b3-and-gaps.test.ts`, 'up to the passedTo of a LastVote']),
   plantedBug('success-of-any-ballot', [
     `${TESTS}/decrees/decree-log.test.ts`,
     'only for votes in the ballot that says',
