@@ -157,6 +157,16 @@ describe('after a restore', () => {
     },
   )
 
+  test('a lock is lost already when the listener of another lock releases it', async () => {
+    const { world, old, next, ada, replace } = setUp()
+    const first = await world.until(ada.acquire('first', { ttlMs }))
+    const second = await world.until(ada.acquire('second', { ttlMs: 2 * ttlMs }))
+    first.signal.addEventListener('abort', () => void second.release())
+    next.restore(old)
+    await replace()
+    expect(await world.until(second.release())).toBe(false)
+  })
+
   test.each(['released', 'not released'])('a lock that was lost in the outage and %s is freed', async (how) => {
     const { world, old, next, ada, stop, replace, isHeld } = setUp()
     const held = await world.until(ada.acquire('job'))

@@ -468,6 +468,11 @@ export class KeptLease implements Lease {
     return this[PREMISES][0].isVoid
   }
 
+  /** False once the lease is lost or its parliament is replaced, even before its locks have been told. */
+  get keepsLocks(): boolean {
+    return !this.signal.aborted && !this.lockPremises[0].isVoid
+  }
+
   /**
    * Marks the lease and its locks as lost. The lease's signal must abort first. Otherwise a lock's abort listener could
    * request a new lock, and be given this dead lease.

@@ -232,7 +232,8 @@ export class LockTaker {
 
   async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
     const { name, lease } = place
-    const wasHeld = !place.isLost
+    // Ask the lease too. Locks are told of a loss one by one, and an earlier one's listener may be releasing this one.
+    const wasHeld = !place.isLost && lease.keepsLocks
     place.isLeaving = true
     // Wait for the answer no longer than the lease has left.
     const limits = { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }
