@@ -1,3 +1,5 @@
+import { pastFault } from './entries.js'
+
 const RENEWER = 'packages/citizen/src/locks/lease-renewer.ts'
 const KEEPER = 'packages/priest/src/store/lease-keeper.ts'
 const KEEPER_TEST = 'packages/priest/test/store/lease-keeper.test.ts'
@@ -42,6 +44,16 @@ export const LOCKS = [
     edit: ['packages/citizen/src/locks/locks.ts', ' && !this.names.has(name)', ''],
     test: [LOCKS_TEST, 'keeps out a second caller of the same citizen'],
   },
+  {
+    name: 'earlier-grant-believed',
+    edit: [
+      'packages/citizen/src/locks/held-lock.ts',
+      'if (token > this.queuedIn) this.grant(token)',
+      'this.grant(token)',
+    ],
+    test: [LOCKS_TEST, 'a late report of its earlier hold'],
+  },
+  pastFault('nested-release'),
   {
     name: 'shared-token',
     edit: [LAW_LOCKS, ' || (!first.shared && lock.holders.at(-1)?.token === now.number)', ''],

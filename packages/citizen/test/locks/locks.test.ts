@@ -156,6 +156,28 @@ describe('a holder that is cut off', () => {
     expect(held.signal.aborted).toBe(true)
   })
 
+  test('does not take a late report of its earlier hold for a new grant', async () => {
+    const { world, alpha, ada, bob } = setUp()
+    const first = await world.until(ada.acquire('l', { ttlMs: TTL }))
+    const renewed = new Promise<() => void>((resolve) => {
+      alpha.script = (request) => {
+        const reply = alpha.answer(request)
+        if (reply === null || request.type !== 'inquiry' || !isRenewal(request.body)) return reply
+        alpha.script = (later) => alpha.answer(later)
+        resolve(() => alpha.say(reply))
+        return null
+      }
+    })
+    const answerRenewal = await world.until(renewed)
+    await world.until(first.release())
+    await world.until(bob.acquire('l'))
+    // Ada waits with the same lease, which the answer still shows as the holder.
+    const second = ada.acquire('l', { ttlMs: TTL, waitMs: 1_000 })
+    await world.pass(100)
+    answerRenewal()
+    expect((await world.until(second))?.token).toBeUndefined()
+  })
+
   test('is told at the next check after its machine has slept, although timers stood still', async () => {
     const { world, ada } = setUp()
     const held = await world.until(ada.acquire('l', { ttlMs: TTL }))
