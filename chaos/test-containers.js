@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -102,9 +103,23 @@ async function runBlocks({ title, blocks }) {
       else await waitForOutput(line, from)
     }
   }
+  if (blocks.some(({ lines }) => lines.includes('docker logs carl'))) checkRescue(shell.output.slice(from).join('\n'))
   if (parliament === null || load === null) return
   await parliament.allCaughtUp(load.highest, BACK_MS_MAX)
   if (stopsMajority) file?.addEvent({ what: 'up', name: 'a majority', wasPresident: false, majority: true })
+}
+
+/** The page promises that one number goes from beta's open vote through the takeover to the client's answer. */
+function checkRescue(output) {
+  const number = Number(/Decree (\d+), .*: put citizens\/carl/.exec(output)[1])
+  const runs = [...output.matchAll(/takes over decrees? ([^:]+):/g)].flatMap(([, list]) => list.match(/\d+(-\d+)?/g))
+  const covers = ([first, last = first]) => first <= number && number <= last
+  assert.ok(
+    runs.some((run) => covers(run.split('-').map(Number))),
+    `decree ${number} is not among those taken over: ${runs}`,
+  )
+  assert.match(output, new RegExp(`passes decree ${number} \\(put\\) in ballot \\d+:(?:beta|gamma|delta)`))
+  assert.match(output, new RegExp(`carl is told that its write has passed as decree ${number}$`, 'm'))
 }
 
 async function runCommand(line) {
