@@ -599,7 +599,8 @@ export class Member implements LoopListener, MemberFacts {
   private saveIfDue(): void {
     const { core, own, save } = this
     if (save.isUnderWay || !core.presides || !this.options.snapshots.isDue) return
-    if (this.lawKeeper.level < SNAPSHOTS_LEVEL || !own.hasRoom) return
+    // A law that has failed saves nothing, so the snapshot would stay due for ever.
+    if (this.lawKeeper.level < SNAPSHOTS_LEVEL || this.lawKeeper.verdict.hasFailed || !own.hasRoom) return
     save.isUnderWay = true
     own.propose(save, { kind: 'save' })
   }

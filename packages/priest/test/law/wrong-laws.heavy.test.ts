@@ -1,6 +1,6 @@
 import { KeyValueLaw, type Law, putBody } from '@paxon/law'
 import { CLOSE } from '@paxon/wire'
-import type { Host } from '../../../../testing/priest/host.js'
+import type { Host, HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
 import { TestPeer } from '../../../../testing/priest/test-peer.js'
@@ -11,11 +11,13 @@ const NAMES = ['alpha', 'beta', 'gamma'] as const
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 
 /** A parliament and the laws of its priests, so that a test can make them wrong. */
-async function twisted(): Promise<{ readonly island: Island; readonly laws: ReadonlyMap<string, TwistedLaw> }> {
+async function twisted(
+  options: HostOptions = {},
+): Promise<{ readonly island: Island; readonly laws: ReadonlyMap<string, TwistedLaw> }> {
   const island = new Island(...NAMES)
   island.god()
   const laws = new Map(NAMES.map((name) => [name as string, new TwistedLaw()]))
-  for (const name of NAMES) void island.host(name).start({ law: laws.get(name) as Law })
+  for (const name of NAMES) void island.host(name).start({ ...options, law: laws.get(name) as Law })
   await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
   return { island, laws }
 }
@@ -126,6 +128,22 @@ test("if no priest's law answers, the president stays in office, and is replaced
   expect(hosts(island).flatMap(({ log }) => log.filter((line) => /^(stood|resigned):/.test(line)))).toHaveLength(1)
   president.kill()
   await island.until(() => ![undefined, president].includes(presiding(island)), 3_000)
+})
+
+test('a president whose law fails while a snapshot is due does not propose that snapshot again and again', async () => {
+  const { island, laws } = await twisted({ snapshotIntervals: { bytes: 1_000 } })
+  const { president } = island
+  const putter = await Putter.at(island, president)
+  for (const law of laws.values()) law.twist = byChance
+  // The priests compare their answers before the `save` decree has passed.
+  for (const host of hosts(island)) host.syncMs = () => 500
+  await putter.put('k', 'v'.repeat(1_000))
+  await island.until(() => hosts(island).every((host) => lawOf(host)?.state === 'not deterministic'))
+  for (const host of hosts(island)) host.syncMs = () => 1
+  await island.pass(1_000)
+  const { applied } = president.status
+  await island.pass(1_000)
+  expect(president.status).toMatchObject({ president: president.name, snapshot: null, applied })
 })
 
 test('under load a difference is found at the next multiple of 1,024', async () => {
