@@ -280,16 +280,12 @@ export const PAST_FAULTS = [
     edit: ['packages/priest/src/priest.ts', 'founding: godClient.writtenFounding', 'founding: godClient.founding'],
     test: ['packages/priest/test/god/founding.heavy.test.ts', 'founding is not yet synced'],
   },
-  // A priest forgot that its ledger is an old copy when it received a snapshot, and voted.
+  // A priest forgot that its ledger is an old copy when it received a snapshot or was restarted, and voted.
   {
     name: 'forgotten-old-copy',
     fix: '9a947b1b',
     harm: 'loses data',
-    edit: [
-      'packages/priest/src/priest.ts',
-      'this.parts = ledger === null',
-      'this.rollbackNoticed = null; this.parts = ledger === null',
-    ],
+    edit: ['packages/priest/src/priest.ts', "this.write(ledger, [{ type: 'Doubted', why }])", 'void 0'],
     test: ['packages/priest/test/snapshots/snapshots.heavy.test.ts', 'an old copy that is noticed'],
   },
   // `undo` succeeded although a permanent key was not back.

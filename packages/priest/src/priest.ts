@@ -130,10 +130,10 @@ export class Priest {
    */
   private loadedAt: number | null = null
   /**
-   * Why the ledger with this birth is an old copy, by a handshake that arrived while there was no protocol core. The
-   * core must learn that before it votes, even if that peer is gone by then, or the ledger was reopened for a snapshot.
+   * Why the open ledger is an old copy, according to a peer's handshake. A protocol core that is created later must
+   * learn that before it votes, even if that peer is gone by then.
    */
-  private rollbackNoticed: { readonly birth: Identity['birth']; readonly why: string } | null = null
+  private rollbackNoticed: string | null = null
   /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */
   private parts: Parts | null = null
   private member: Member | null = null
@@ -320,6 +320,7 @@ export class Priest {
   private ledgerOpened(ledger: Ledger | null): void {
     if (this.state === 'ended') return ledger?.abandon()
     this.parts = ledger === null ? null : this.partsOf(ledger)
+    this.rollbackNoticed = null
     if (this.parts === null || this.state === 'leaving') this.close()
     else this.start(this.parts)
   }
@@ -661,8 +662,7 @@ export class Priest {
       (entered) => {
         if (entered instanceof Error) return this.broken(entered)
         this.member = entered
-        const noticed = this.rollbackNoticed
-        if (noticed?.birth === ledger.opened.me.birth) entered.loop.post({ type: 'Doubt', why: noticed.why })
+        if (this.rollbackNoticed !== null) entered.loop.post({ type: 'Doubt', why: this.rollbackNoticed })
         // Some peers connected before the protocol core existed. Give it their handshakes now, since they will not send
         // new ones.
         for (const hello of messenger.incomingHellos) this.peerMet(parts, hello, true)
@@ -715,11 +715,11 @@ export class Priest {
     godClient.metPeer(hello)
     this.door.clients.olderSecrets.met(hello.name)
     const event = peerMetEvent(hello, { opened: ledger.opened, life: this.life }, hasDialled)
-    if (this.member !== null) this.member.loop.post(event)
-    else {
-      const why = rollbackReason(event, ledger.opened.batch, ledger.opened.batch)
-      if (why !== null) this.rollbackNoticed = { birth: ledger.opened.me.birth, why }
-    }
+    const why = rollbackReason(event, ledger.opened.batch, this.member?.core.batch ?? ledger.opened.batch)
+    // Record this at once, since the ledger may be reopened, or the process may end, before a core handles the event.
+    if (why !== null && this.rollbackNoticed === null) this.write(ledger, [{ type: 'Doubted', why }])
+    this.rollbackNoticed ??= why
+    this.member?.loop.post(event)
     this.member?.ownLaw?.peerMet(hello)
     if (hasDialled) this.member?.requestTable.peerReturned(hello.name)
     this.member?.sendDigests(hello.name)

@@ -234,7 +234,7 @@ test('a priest whose snapshots are damaged after its ledger was cut gets one fro
   expect(await read(island, follower, 'k7')).toMatchObject({ value: 'x'.repeat(500) })
 })
 
-test('an old copy that is noticed while it waits for a snapshot does not vote once the witness is gone', async () => {
+test.each([false, true])('an old copy that is noticed early never votes (restart: %s)', async (restarts) => {
   const island = await foundedWithSmallWindow()
   const { president, follower } = island
   const writer = await Writer.at(island, president)
@@ -255,11 +255,14 @@ test('an old copy that is noticed while it waits for a snapshot does not vote on
   await island.pass(1_000)
   president.kill()
   follower.syncMs = () => 1
+  if (restarts) {
+    follower.kill()
+    void follower.start(OFTEN)
+  }
   void third.start(OFTEN)
   await island.pass(10_000)
-  expect(logged(follower, 'no snapshot')).toHaveLength(1)
-  expect(logged(follower, 'in doubt')).toHaveLength(1)
   expect(follower.status.state).not.toBe('legislator')
+  expect(logged(follower, 'ledger')).toEqual([expect.stringContaining(`${president.name} remembers`)])
 })
 
 test('where all snapshots are damaged after ledgers were cut, each priest says what it waits for', async () => {
