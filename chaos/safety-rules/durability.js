@@ -32,6 +32,15 @@ export const DURABILITY = [
   },
   pastFault('lost-newest-page'),
   {
+    name: 'doubted-keeps-its-id',
+    edit: [
+      `${LEDGER}/opening/opening-cases.ts`,
+      '?? 1) + 1, birth: opener.drawBirth()',
+      '?? 1) + 1, birth: lastHeader?.me.birth ?? opener.drawBirth()',
+    ],
+    test: ['packages/priest/test/damaged-ledger.heavy.test.ts', 'newest ledger file is lost'],
+  },
+  {
     name: 'unnoticed-old-copy',
     edit: [
       'packages/synod/src/membership/own-seat.ts',
