@@ -320,6 +320,14 @@ export const PAST_FAULTS = [
     edit: ['packages/citizen/src/locks/locks.ts', 'released ??= this.#release(', 'released = this.#release('],
     test: ['packages/citizen/test/locks/nested-release.test.ts', 'sends no second unlock'],
   },
+  // A release from another lock's abort listener reported an expired lock as held.
+  {
+    name: 'released-before-told',
+    fix: '89f68e26',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/locks/locks.ts', ' && lease.keepsLocks', ''],
+    test: ['packages/citizen/test/locks/nested-release.test.ts', 'reports that the lock was lost'],
+  },
   // After a restore, a released lock came back with a lower token.
   {
     name: 'restored-lock',
