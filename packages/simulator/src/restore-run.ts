@@ -6,7 +6,8 @@ import { isLedgerFault } from './faults/ledger-faults.js'
 import { GOD, type Plan } from './faults/plan.js'
 import { Chance } from './world/chance.js'
 import { FollowingProgram } from './world/followers.js'
-import { FIRST_DATE, GodHost, PriestHost, type World } from './world/hosts.js'
+import { GodHost } from './world/god-host.js'
+import { FIRST_DATE, PriestHost, type World } from './world/hosts.js'
 import { attempt, type ProgramPlan, SimulatedProgram, steady } from './world/programs.js'
 
 /** One seed in eight has an extra run, in which the parliament is replaced under programs that follow it. */

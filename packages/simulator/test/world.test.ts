@@ -1,5 +1,5 @@
 import { Chance } from '../src/world/chance.js'
-import { DiskLatency } from '../src/world/hosts.js'
+import { DiskLatency } from '../src/world/disks.js'
 import { LargeValues, tokenOfValue, valueOfToken } from '../src/world/law.js'
 import { Links } from '../src/world/link-delays.js'
 import { SimulatedProcess } from '../src/world/process.js'

@@ -1,6 +1,7 @@
 import { DISK_RESERVE_BYTES, readLedger } from '@paxon/ledger'
 import type { Chance } from '../world/chance.js'
-import type { GodHost, PriestHost, World } from '../world/hosts.js'
+import type { GodHost } from '../world/god-host.js'
+import type { PriestHost, World } from '../world/hosts.js'
 import { Duels } from './duels.js'
 import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.js'
 import type { Fault, LastingFault } from './plan.js'

@@ -1,13 +1,5 @@
-import { God } from '@paxon/god'
 import { type DefinedLaw, FIRST_LEVEL, type KeyValueLaw, LATEST_LEVEL, type Law } from '@paxon/law'
-import {
-  BLOCK_BYTES,
-  type Disk,
-  type FolderCopy,
-  readHeader,
-  SimulatedDisk,
-  type SimulatedDiskOptions,
-} from '@paxon/ledger'
+import { BLOCK_BYTES, type Disk, type FolderCopy, readHeader, type SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import { type Log, MemoryNote, Priest } from '@paxon/priest'
 import { type Birth, type Identity, nameOf } from '@paxon/synod'
@@ -20,17 +12,17 @@ import type { Monitor } from '../checkers/monitor.js'
 import { type Damage, damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-damage.js'
 import { LiveDamage } from '../faults/live-damage.js'
 import type { Messengers } from '../faults/message-faults.js'
-import { type DiskPlan, ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
+import { ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import { type LogFields, OfficeCases, type RareCase, rareCaseIn } from '../rare-cases.js'
 import type { Chance } from './chance.js'
+import { DiskLatency, WatchedDisk } from './disks.js'
 import type { FaultyLaw } from './faulty-law.js'
 import { type LargeValues, reportDecrees, reportingKeyValueLaw, SimulatedLaw } from './law.js'
 import type { Links } from './link-delays.js'
 import { type PeerTraffic, ProcessNetwork, SimulatedProcess } from './process.js'
 import type { Scheduler } from './scheduler.js'
 import type { Trace } from './trace.js'
-import { sendVisitors } from './visitors.js'
 
 /** What all hosts and citizens of a run share. */
 export interface World {
@@ -56,8 +48,8 @@ export interface World {
 const DIR = 'island'
 /** The date at which each run begins, in ms since 1970. */
 export const FIRST_DATE = 1_800_000_000_000
-const GOD_PORT = 4700
-const PEER_PORT = 4701
+export const GOD_PORT = 4700
+export const PEER_PORT = 4701
 const BACKUPS_MAX = 4
 
 interface RunningPriest {
@@ -635,223 +627,8 @@ export class PriestHost {
   }
 }
 
-interface DiskWatcher {
-  readonly beforeRename: (from: string, to: string) => void
-  /** Called when the priest takes the lock of its ledger. */
-  readonly beforeOpening: () => void
-}
-
-/** A disk that reports some operations before they happen, and can delay a read. */
-class WatchedDisk extends SimulatedDisk {
-  private readonly watcher: DiskWatcher
-  private delay: ((read: () => void) => void) | null = null
-
-  constructor(options: SimulatedDiskOptions, watcher: DiskWatcher) {
-    super(options)
-    this.watcher = watcher
-  }
-
-  /** Hands the end of the next read to `delay`. */
-  delayNextRead(delay: (read: () => void) => void): void {
-    this.delay = delay
-  }
-
-  override readLater(...[path, offset, length, done, into]: Parameters<Disk['readLater']>): void {
-    const { delay } = this
-    this.delay = null
-    super.readLater(path, offset, length, delay === null ? done : (...read) => delay(() => done(...read)), into)
-  }
-
-  override rename(from: string, to: string): void {
-    this.watcher.beforeRename(from, to)
-    super.rename(from, to)
-  }
-
-  override lock(path: string): (() => void) | null {
-    this.watcher.beforeOpening()
-    return super.lock(path)
-  }
-}
-
-/** The parliament that a god (supervisor) is to found. */
-interface GodPlan {
-  readonly host: string
-  readonly names: readonly string[]
-  readonly alpha: number
-}
-
-/** A machine that runs a god (supervisor). God stores nothing, so nothing survives a restart. */
-export class GodHost {
-  /** Called when god is killed for reaching the plan's limit on calls into its code (`godCalls`). */
-  onDown: () => void = () => {}
-  private readonly world: World
-  private plan: GodPlan
-  private readonly chance: Chance
-  private running: { readonly process: SimulatedProcess; readonly network: MemoryNetwork } | null = null
-  private starts = 0
-  private hasLeft = false
-  private isKilledByPlan = true
-  private hasFounded = false
-  private stopped: string | null = null
-
-  constructor(world: World, plan: GodPlan, chance: Chance) {
-    this.world = world
-    this.plan = plan
-    this.chance = chance
-    world.links.addHost(plan.host)
-  }
-
-  /** The founding priests. */
-  get names(): readonly string[] {
-    return this.plan.names
-  }
-
-  /** Whether god has ever founded the parliament or seen it founded. */
-  get isFounded(): boolean {
-    return this.hasFounded
-  }
-
-  /** Why god has given up founding since its last start; null if it has not. */
-  get stoppedReason(): string | null {
-    return this.stopped
-  }
-
-  /** Starts god unless it is running or has left. */
-  start(): void {
-    if (this.running !== null || this.hasLeft) return
-    const { scheduler, links, verdict } = this.world
-    const { host, names, alpha } = this.plan
-    const { secret } = this.world.plan
-    this.starts += 1
-    this.stopped = null
-    const chance = this.chance.split(`life ${this.starts}`)
-    const process = new SimulatedProcess(scheduler, 1, 0)
-    const network = new MemoryNetwork(links.hub, host)
-    this.running = { process, network }
-    this.scheduleKill(process)
-    const god = new God({
-      names: names.map(nameOf),
-      alpha,
-      host,
-      port: GOD_PORT,
-      ...(secret === null ? {} : { secret }),
-      network: new ProcessNetwork(network, process, null),
-      clock: process.clock,
-      chance: chance.next,
-      randomHex: chance.split('hex').hex,
-      // God uses only the four methods of a Log, though its option has the type of a pino logger.
-      logger: traceLog(this.world, host),
-      listener: {
-        onMet: () => {},
-        onLost: () => {},
-        onFounded: (founding) => {
-          this.hasFounded = true
-          this.world.monitor.founded(founding, host)
-        },
-        onStopped: (why) => this.gaveUp(why),
-        onDown: async () => {},
-      },
-    })
-    god.enter().catch((error: unknown) => verdict.crash(`${host} could not start: ${String(error)}`))
-    sendVisitors(this.world, { god: `ws://${host}:${GOD_PORT}`, port: PEER_PORT }, chance.split('visitors'))
-  }
-
-  kill(): void {
-    this.running?.process.kill()
-    this.running?.network.kill()
-    this.running = null
-  }
-
-  /**
-   * Restarts god without its list of founding priests, so that it only relays addresses. Otherwise, if destroyed
-   * founders came back with empty disks, god could found a second parliament with them.
-   */
-  dropNames(): void {
-    if (this.names.length === 0) return
-    this.plan = { ...this.plan, names: [] }
-    if (this.running === null) return
-    this.kill()
-    this.start()
-  }
-
-  /** Stops killing god after a random number of calls into its code (the plan's `godCalls`). */
-  endPlannedKills(): void {
-    this.isKilledByPlan = false
-    this.running?.process.killAfter(Number.POSITIVE_INFINITY, () => {})
-  }
-
-  /** Stops god for the rest of the run. */
-  leave(): void {
-    this.world.trace.log(this.world.scheduler.now, '*', `${this.plan.host} leaves`)
-    this.hasLeft = true
-    this.kill()
-  }
-
-  private scheduleKill(process: SimulatedProcess): void {
-    const { godCalls } = this.world.plan
-    if (godCalls === null || !this.isKilledByPlan) return
-    const [low, high] = godCalls
-    process.killAfter(this.chance.integer(low, high), () => {
-      this.world.trace.log(this.world.scheduler.now, '*', `${this.plan.host} killed`)
-      this.kill()
-      this.onDown()
-    })
-  }
-
-  /**
-   * Checks that god gave up founding for a valid reason. Either the priests voted for a different roll from a rival
-   * god, or a priest has lost its ledger, so that god cannot tell which parliament it belongs to.
-   */
-  private gaveUp(why: string): void {
-    this.stopped = why
-    const { plan, verdict, monitor } = this.world
-    const isOtherRoll = plan.rival !== null && plan.rival.names.length !== plan.priests.length
-    if (!isOtherRoll && !monitor.hasLostFounding) verdict.wrong(`${this.plan.host} gave up founding: ${why}`)
-  }
-}
-
-/** The most that one operation takes while {@link DiskLatency.slowdown} is above 1. */
-const SLOW_MS_MAX = 1_500
-
-/** How long the operations of a disk take. */
-export class DiskLatency {
-  /** The factor by which a fault slows the disk. It does not apply to the time that bytes take. */
-  slowdown = 1
-  /** If set, each operation takes this much longer, and random slowness is off. */
-  steadyExtraMs: number | null = null
-  private readonly scheduler: Pick<Scheduler, 'now'>
-  private readonly plan: DiskPlan
-  private readonly chance: Chance
-  /** When the disk finishes transferring the bytes of earlier operations. */
-  private busyUntil = 0
-
-  constructor(scheduler: Pick<Scheduler, 'now'>, plan: DiskPlan, chance: Chance) {
-    this.scheduler = scheduler
-    this.plan = plan
-    this.chance = chance
-  }
-
-  /** How many virtual milliseconds a sync or a read of this many bytes takes if it starts now. */
-  operationMs(bytes: number): number {
-    const { syncMs, slowProbability, slowMs } = this.plan
-    const factor = this.chance.between(0.5, 1.5)
-    const isSlow = this.steadyExtraMs === null && slowProbability > 0 && this.chance.happens(slowProbability)
-    const ms = factor * (isSlow ? slowMs : syncMs) + (this.steadyExtraMs ?? 0)
-    // The cap makes operations that began on a slowed disk finish soon after the fault ends.
-    return this.bytesMs(bytes) + (this.slowdown === 1 ? ms : Math.max(ms, Math.min(ms * this.slowdown, SLOW_MS_MAX)))
-  }
-
-  private bytesMs(bytes: number): number {
-    const { bytesPerMs } = this.plan
-    if (bytesPerMs === null) return 0
-    const { now } = this.scheduler
-    this.busyUntil = Math.max(now, this.busyUntil) + bytes / bytesPerMs
-    return this.busyUntil - now
-  }
-}
-
 /** Returns a `Log` that writes to the run's log. */
-function traceLog(
+export function traceLog(
   { scheduler, trace, histories, reached }: World,
   who: string,
   onLine?: (fields: LogFields) => void,

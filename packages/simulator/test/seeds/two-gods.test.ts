@@ -1,5 +1,5 @@
 import { failureText, type Plan, simulate } from '../../src/index.js'
-import { GodHost } from '../../src/world/hosts.js'
+import { GodHost } from '../../src/world/god-host.js'
 import { small } from './first-failure.js'
 
 /** For a busy machine. */
