@@ -1,4 +1,4 @@
-import { plantedBug } from './entries.js'
+import { pastFault, plantedBug } from './entries.js'
 
 const INQUIRIES = 'packages/synod/src/president/linearizable-inquiries.ts'
 const LEGISLATOR = 'packages/synod/src/legislator.ts'
@@ -49,5 +49,20 @@ export const READS = [
     name: 'pages-of-live-state',
     edit: ['packages/priest/src/store/kept-copies.ts', 'this.law.copyOfKeys()', 'this.law'],
     test: ['packages/citizen/test/watches/watches.heavy.test.ts', 'all pages show the state of the first one'],
+  },
+  {
+    name: 'torn-read',
+    edit: ['packages/citizen/src/keys/atomically.ts', '(version ?? decree) <= earliest', 'true'],
+    test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'that returns because of a sum that never was'],
+  },
+  pastFault('torn-read-across-restore'),
+  {
+    name: 'stale-unchanged-update',
+    edit: [
+      'packages/citizen/src/keys/updates.ts',
+      ' || (first.decree > old.decree && first.version !== old.version)',
+      '',
+    ],
+    test: ['packages/citizen/test/keys/updates.heavy.test.ts', 'a value that was overwritten before its call'],
   },
 ]
