@@ -46,8 +46,12 @@ export function outliveTerminal(): void {
   const usesTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
   // On macOS nohup leaves stdin attached, so also check `$_`, which most shells set to the program's name.
   outlivesTerminal = hasTerminal() && (!usesTerminal || basename(process.env._ ?? '') === 'nohup')
-  if (outlivesTerminal) process.on('SIGHUP', leaveUnlessTerminalCloses)
+  if (outlivesTerminal) process.on('SIGHUP', leaveUnlessTerminalCloses).on('SIGHUP', () => hangups++)
 }
+
+let hangups = 0
+/** Returns how many SIGHUPs this process has survived. Its children do not inherit that protection from Node. */
+export const hangupsSurvived = (): number => hangups
 
 /** Whether a signal has told the running command to end. */
 let isEnding = false
