@@ -108,8 +108,13 @@ export class Consumer {
 
   async #closeGap({ decree, cursor }: WatchEvent, entries: readonly Entry[]): Promise<void> {
     const { order, lock } = this.#term
+    const { parliament = null } = placeOf(cursor) ?? {}
     this.#job.workBegins()
     try {
+      // First store a cursor that leads to the state, as one of another parliament does already. If this attempt is
+      // interrupted, the next might otherwise find the changes at some priest, and add them to the rebuilt results.
+      if (placeOf(progressIn(this.#stored.text ?? '')?.cursor)?.parliament === parliament)
+        await this.#move({ cursor: cursorOf(parliament, null), count: 0 })
       await allOf(await order.onGap?.({ decree, entries }, lock))
       await this.#move({ cursor, count: 0 })
       this.#job.workEnded(true)

@@ -41,5 +41,5 @@ async function hasGap({ calls, search, watches }: Parts, { topic }: Order, curso
 export const gapError = (name: string): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
-    `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore. Give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
+    `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore, or a priest has found that it may have sent wrong ones. Give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
   )

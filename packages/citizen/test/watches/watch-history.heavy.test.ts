@@ -343,3 +343,35 @@ test('a consumer whose cursor is older than the history is not ready', async () 
   const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
   expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
 })
+
+test('a consumer handles no change on top of an unfinished onGap, although the changes have come back', async () => {
+  const { island, citizen, soon, write, restart, cursor } = await setUp(OFTEN, ALL)
+  const [gamma, stop] = [island.host('gamma'), new AbortController()]
+  await soon(citizen.put('consumer', cursor))
+  await write(30)
+  await island.pass(500)
+  for (const host of [island.host('alpha'), island.host('beta')])
+    await restart(host, () => filesOf(host, 'notes').map((file) => host.disk.remove(file)))
+  gamma.kill()
+  /** Counts the writes of `k`, whose values count from 0. */
+  const consume = (afterRebuild: () => void, signal?: AbortSignal) =>
+    citizen.consume(
+      'consumer',
+      { key: 'k' },
+      async (changes, tx) => tx.put('count', `${Number((await tx.get('count')).value) + changes.length}`),
+      {
+        signal,
+        onError() {},
+        onGap: ({ entries }, lock) =>
+          citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock }).then(afterRebuild),
+      },
+    )
+  await soon(consume(() => stop.abort(), stop.signal))
+  await restart(gamma)
+  void consume(() => {})
+  await island.pass(5_000)
+  await write(1)
+  await island.pass(1_000)
+  expect(await soon(citizen.get('count'))).toMatchObject({ value: '31' })
+  citizen.close()
+})
