@@ -487,4 +487,24 @@ export const PAST_FAULTS = [
     edit: ['packages/citizen/src/keys/atomically.ts', " || error.outcome === 'unknown') throw error", ') throw error'],
     test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'stays unknown if the retry is too large'],
   },
+  // After an interrupted `onGap`, a consumer found the changes at a priest that was back, and counted them again.
+  {
+    name: 'changes-after-rebuild',
+    fix: '48446687',
+    harm: 'wrong answer',
+    edit: [
+      'packages/citizen/src/lasting/consumer.ts',
+      'await this.#move({ cursor: cursorOf(parliament, null), count: 0 })',
+      'await null',
+    ],
+    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'on top of an unfinished onGap'],
+  },
+  // Under nohup, the closing terminal killed the command of `watch`, which then saved its cursor.
+  {
+    name: 'hung-up-run',
+    fix: '7489dab2',
+    harm: 'loses data',
+    edit: ['packages/parliament/src/signals.ts', '() => hangups++', '() => {}'],
+    test: ['packages/parliament/test/processes/cursor-file.test.ts', 'the closing terminal has killed'],
+  },
 ]

@@ -51,6 +51,16 @@ export const WATCHES = [
     ],
     test: [WATCH_HISTORY, 'a cursor gives the state if it is of another parliament'],
   },
+  {
+    name: 'cursor-within-state',
+    edit: ['packages/citizen/src/watches/watch.ts', 'this.#cursor(more ? null : decree)', 'this.#cursor(decree)'],
+    test: [WATCH_HISTORY, 'only the last cursor skips the state'],
+  },
+  {
+    name: 'resume-after-drop',
+    edit: ['packages/citizen/src/watches/live-watch.ts', 'if (!keepsPlace) this.#place', 'if (false) this.#place'],
+    test: [WATCH_HISTORY, 'starts over only once'],
+  },
   pastFault('wrong-mirror'),
   {
     name: 'lagging-mirror-confirmed',
@@ -70,4 +80,5 @@ export const WATCHES = [
     ],
     test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
   },
+  pastFault('changes-after-rebuild'),
 ]
