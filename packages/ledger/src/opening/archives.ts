@@ -24,7 +24,7 @@ export const archiveOf = (folder: string, before: number, birth: string): Archiv
 
 /** Whether `pages` is the folder with an archive's pages. */
 export const isInArchive = (disk: Disk, pages: string): boolean =>
-  /(^|[\\/])before-\d+-[0-9a-f]+[\\/]+ledger$/.test(disk.absolute(pages))
+  /(^|[\\/])before-\d+-[0-9a-f]{16}[\\/]+ledger$/.test(disk.absolute(pages))
 
 /** The archives in a priest's folder, the oldest first. */
 export const archivesIn = (disk: Disk, folder: string): Archive[] =>

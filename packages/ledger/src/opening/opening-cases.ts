@@ -312,7 +312,13 @@ const withSeatedIncarnation = (me: Identity, { incarnation }: DurableState): Ide
 
 /** Returns the reason why the pages, even if each is intact, do not form one ledger. Null if they do form one. */
 export const doubtOfPages = (found: LedgerFolder, lastHeader: Header): string | null =>
-  newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader) ?? nextPageGone(found)
+  newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader) ?? nextPageGone(found) ?? unreadableMark(found)
+
+/** Detects that the last page's mark is unreadable. It could hide a lost page, even if a later read succeeds. */
+function unreadableMark({ pages }: LedgerFolder): string | null {
+  const last = pages.at(-1)
+  return last?.isMarked === null ? `${pageName(last.page)}: the sector of its mark cannot be read` : null
+}
 
 /** Detects that the last page is marked as followed by one that is not there. */
 export const nextPageGone = ({ lostPage }: LedgerFolder): string | null =>

@@ -369,7 +369,9 @@ function summarizePage(disk: Disk, folder: string, page: number, latestFormat: n
     isIntactCheckpoint(header, checkpoint) &&
     header.page === page &&
     nullIfMalformed(() => readCheckpoint(checkpoint)) !== null
-  const mark = isReadable ? readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length) : null
+  const readMark = () => readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length)
+  // Try twice, as for any other sector, so that one transient error does not put the ledger in doubt.
+  const mark = isReadable ? (readMark() ?? readMark()) : null
   return {
     page,
     size,

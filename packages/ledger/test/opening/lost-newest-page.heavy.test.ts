@@ -43,6 +43,17 @@ function removeMarks(machine: Machine): void {
       machine.disk.flip(path, MARK.from + at, byte)
 }
 
+/** Makes the next reads of the first page's mark fail, `count` times. */
+function failMarkReads(machine: Machine, count: number): void {
+  const read = machine.disk.read.bind(machine.disk)
+  let left = count
+  jest.spyOn(machine.disk, 'read').mockImplementation((path, at, length) => {
+    if (path !== machine.page(1) || at !== MARK.from || left === 0) return read(path, at, length)
+    left -= 1
+    throw Object.assign(new Error('bad sector'), { code: 'EIO' })
+  })
+}
+
 describe('a ledger that has lost its newest page is in doubt', () => {
   test('if that page began because the one before it was full', () => {
     const { machine, ledger } = founded()
@@ -65,6 +76,34 @@ describe('a ledger that has lost its newest page is in doubt', () => {
     machine.loseUnsynced()
     machine.disk.flip(machine.page(1), MARK.from + at, 1)
     loseNewest(machine)
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
+  test.each([1, 2])('if %i reads of the mark fail, although the whole page can be read afterwards', (count) => {
+    const { machine, ledger } = founded()
+    turnPage(machine, ledger, 2)
+    machine.kill()
+    loseNewest(machine)
+    failMarkReads(machine, count)
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
+  test('if a read of the mark failed at the start before, which alone does no harm', () => {
+    const { machine } = founded()
+    machine.kill()
+    failMarkReads(machine, 1)
+    expect(machine.open().opened.case).toBe('whole')
+    machine.loseUnsynced()
+    loseNewest(machine)
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
+  test('if its priest is named like an archive', () => {
+    const { machine, ledger } = founded()
+    turnPage(machine, ledger, 2)
+    machine.kill()
+    loseNewest(machine)
+    jest.spyOn(machine.disk, 'absolute').mockImplementation((path) => path.replace('alpha', 'before-1-a'))
     expect(machine.open().opened.case).toBe('in doubt')
   })
 
