@@ -7,6 +7,8 @@ export interface FoundDecree {
   readonly decree: Decree
   /** Whether the decree is known to have passed. If not, it is the vote with the highest ballot. */
   readonly hasPassed: boolean
+  /** Whether a later ledger holds another decree as passed. That can happen after an old copy of a ledger has voted. */
+  readonly isDisputed: boolean
 }
 
 /**
@@ -28,7 +30,8 @@ export function* mergedDecrees(
     if (number === Number.POSITIVE_INFINITY) return
     const held = readers.flatMap((reader) => (reader.next?.number === number ? reader.take() : []))
     const best = held.reduce((one, other) => (isSurer(other, one) ? other : one))
-    yield { number, decree: best.decree, hasPassed: hasPassed(best) }
+    const isDisputed = held.some((one) => hasPassed(one) && Buffer.compare(one.decree, best.decree) !== 0)
+    yield { number, decree: best.decree, hasPassed: hasPassed(best), isDisputed }
   }
 }
 

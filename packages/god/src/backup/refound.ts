@@ -241,6 +241,7 @@ function carryOutAll(
   const missingOrVoid: [number, number][] = []
   const damage: string[] = []
   const deciding = new Set<RollInForce>()
+  let firstDisputed: number | null = null
   /**
    * Adds the next decree number to `ranges` (uncertain or missing), and records the roll that voted on it. Only a
    * majority of that roll, not of a later one, can show what passed.
@@ -267,14 +268,15 @@ function carryOutAll(
     const past = rewritePast ? [] : remains.map(({ reading }) => reading.durableState.agreed)
     requireSamePast(executor, past)
     const ledgers = remains.map(({ reading }) => reading.decrees())
-    for (const { number, decree, hasPassed } of mergedDecrees(ledgers, executor.number)) {
+    for (const { number, decree, hasPassed, isDisputed } of mergedDecrees(ledgers, executor.number)) {
       requireNoneCut(number)
       for (let gap = executor.number + 1; gap < number; gap++) {
         doubtNext(missing)
         add(missingOrVoid, gap)
         executor.apply(gap, OLIVE_DAY)
       }
-      if (!hasPassed) doubtNext(uncertain)
+      if (!hasPassed || isDisputed) doubtNext(uncertain)
+      if (isDisputed) firstDisputed ??= number
       const outcome = executor.apply(number, decree)
       if (missing.length > 0 && wasRefused(outcome)) add(missingOrVoid, number)
       requireSamePast(executor, past)
@@ -287,8 +289,14 @@ function carryOutAll(
     throw usage(`the decrees cannot be carried out again: ${error.message}`)
   }
   const rolls = [...new Set([...deciding, ...executor.rolls])].map(rollOf)
-  const isMajority = rolls.every((roll) => roll.isMajority(seatsLeft(roll, remains)))
-  const lacking = new Set(rolls.flatMap((roll) => roll.members(~seatsLeft(roll, remains)).map(({ name }) => name)))
+  // If ledgers contradict each other, we cannot tell which is right, so none counts as complete.
+  const trusted = firstDisputed === null ? remains : []
+  const isMajority = rolls.every((roll) => roll.isMajority(seatsLeft(roll, trusted)))
+  const lacking = new Set(rolls.flatMap((roll) => roll.members(~seatsLeft(roll, trusted)).map(({ name }) => name)))
+  if (firstDisputed !== null)
+    damage.push(
+      `decree ${firstDisputed}: the ledgers disagree on what passed. Wherever they do, the folder that was named first wins, and the writes of the others are lost`,
+    )
   for (const { folder, reading } of remains) damage.push(...reading.findings.map((what) => `${folder}: ${what}`))
   return {
     executor,

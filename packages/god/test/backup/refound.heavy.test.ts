@@ -325,6 +325,14 @@ test('an old copy of a ledger does not count for a majority, if another ledger r
   expect([await isMajority(1, 1), await isMajority(1, 99), await isMajority(2, 1)]).toEqual([true, false, false])
 })
 
+test('says so if the ledgers hold different passed decrees, as after an old copy has voted', async () => {
+  const passing = (name: Name, value: string) =>
+    ledgerOf('disputed', name, [voted(1, 1, ...DECREES, put(3, value)), passedTo(4)])
+  const folders = [await passing(ALPHA, 'red'), await passing(BETA, 'blue')]
+  const { from } = await refound({ folders, dir: at('disputed-new'), ...quietly() })
+  expect(from).toMatchObject({ isMajority: false, uncertain: [[4, 4]], damage: [expect.stringContaining('decree 4')] })
+})
+
 test('needs the law of the parliament', async () => {
   const own = { ...founding, law: { name: 'counts', version: 3 } }
   const open = encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 })
