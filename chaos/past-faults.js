@@ -272,6 +272,22 @@ export const PAST_FAULTS = [
     edit: ['packages/ledger/src/opening/read-pages.ts', 'isFollowedMark(mark)', 'mark.equals(FOLLOWED_MARK)'],
     test: ['packages/ledger/test/opening/lost-newest-page.heavy.test.ts', 'a bit is also flipped'],
   },
+  // A transient read error hid the mark of a followed page, and with it the loss of the newest page.
+  {
+    name: 'unreadable-mark',
+    fix: '15e3efd7',
+    harm: 'loses data',
+    edit: ['packages/ledger/src/opening/opening-cases.ts', ' ?? unreadableMark(found)', ''],
+    test: ['packages/ledger/test/opening/lost-newest-page.heavy.test.ts', 'reads of the mark fail'],
+  },
+  // `refound` reported that nothing is missing, although its ledgers held different passed decrees.
+  {
+    name: 'disputed-decree',
+    fix: '88ea212f',
+    harm: 'wrong answer',
+    edit: ['packages/god/src/backup/refound.ts', 'if (isDisputed) firstDisputed ??= number', ''],
+    test: ['packages/god/test/backup/refound.heavy.test.ts', 'hold different passed decrees'],
+  },
   // While its founding was being synced, a priest accepted peers of another parliament, and then voted in both.
   {
     name: 'two-parliaments',
