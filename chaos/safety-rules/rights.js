@@ -1,5 +1,6 @@
 const RIGHTS_TEST = 'packages/citizen/test/accounts/rights.heavy.test.ts'
 const ACCOUNTS_TEST = 'packages/citizen/test/accounts/accounts.heavy.test.ts'
+const HTTP_TEST = 'packages/http/test/accounts.heavy.test.ts'
 
 /** @type {readonly import('./entries.js').SafetyRule[]} */
 export const RIGHTS = [
@@ -34,6 +35,11 @@ export const RIGHTS = [
     test: [RIGHTS_TEST, 'the session of one entry has ended for another'],
   },
   {
+    name: 'foreign-lease',
+    edit: ['packages/law/src/key-value/key-value-law.ts', 'if (foreign !== null) return foreign', ''],
+    test: [RIGHTS_TEST, 'another entry can neither end a lease'],
+  },
+  {
     name: 'unrevoked-narrowing',
     edit: ['packages/law/src/executor/accounts.ts', ' || narrows(before, rights) ?', ' ?'],
     test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
@@ -64,6 +70,12 @@ export const RIGHTS = [
     test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
   },
   {
+    name: 'borrowed-stamp',
+    edit: ['packages/priest/src/requests/request-table.ts', 'byOwner.get(request.stamp ?? ', 'byOwner.get('],
+    also: [['packages/priest/src/requests/request-table.ts', 'byOwner.set(request.stamp ?? ', 'byOwner.set(']],
+    test: [ACCOUNTS_TEST, 'lets no write of the old secret travel with one of the new'],
+  },
+  {
     name: 'revoked-read',
     edit: [
       'packages/priest/src/requests/reads.ts',
@@ -88,8 +100,13 @@ export const RIGHTS = [
     test: [ACCOUNTS_TEST, 'a watch gets no later change when its priest'],
   },
   {
+    name: 'shared-http-client',
+    edit: ['packages/http/src/door.ts', 'const key = secret?.version ?? entry', 'const key = entry'],
+    test: [HTTP_TEST, 'the write of an old token is not repeated'],
+  },
+  {
     name: 'relay-past-revocation',
     edit: ['packages/http/src/relays.ts', 'decree > this.host.applied()', 'false'],
-    test: ['packages/http/test/accounts.heavy.test.ts', 'is not relayed to a watch'],
+    test: [HTTP_TEST, 'is not relayed to a watch'],
   },
 ]

@@ -63,7 +63,9 @@ test('the write of an old token is not repeated with the access of the new one',
   const kept = put('kept')
   island.token = old
   const ended = put('old').catch(() => 'closed')
-  await eventually('a refusal', async () => Number(await island.metric('paxon_refused_total{code="BEHIND"}')) > 0)
+  const isRefused = async () => Number(await island.metric('paxon_refused_total{code="BEHIND"}')) > 0
+  const isWritten = async () => (await admin.get('billing/a')).value === 'old'
+  await eventually('the outcome of the old write', async () => (await isRefused()) || (await isWritten()))
   goOn()
   expect([await ended, (await kept).status]).toEqual(['closed', 200])
   const values = []

@@ -11,6 +11,7 @@ import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import { FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
+import { pendingRequest } from '../../src/requests/request.js'
 import {
   BETA,
   Bench,
@@ -521,6 +522,21 @@ test.each([
   const decree = whose === 'another' ? Uint8Array.of(9) : bench.petitions[0]?.decree.slice()
   bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, decree)
   expect(bench.citizen.told).toEqual(['1 OUTCOME_UNKNOWN unknown', told])
+})
+
+test('a petition that names the session of another owner does not get the answer to its overdue decree', () => {
+  const bench = new Bench()
+  bench.raise()
+  const askAs = (owner: string, id: number) =>
+    bench.requestTable.submit(pendingRequest(bench.citizen, { ...petition(1), id }, bench.clock.now() + 1_000, owner))
+  askAs('billing', 1)
+  bench.presidesNow()
+  bench.requestTable.writes.proposed(1, 4)
+  bench.pass(1_000)
+  askAs('shop', 2)
+  bench.endTurn()
+  bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, bench.petitions[0]?.decree)
+  expect([bench.citizen.told, bench.petitions.length]).toEqual([['1 OUTCOME_UNKNOWN unknown'], 2])
 })
 
 test('a retry is answered with the number of its first execution', () => {
