@@ -50,4 +50,18 @@ export const ONE_STATE = [
     also: [['packages/law/src/executor/law-executor.ts', 'this.defined.revision !== needed', 'false']],
     test: [ONE_STATE_TESTS, 'code of an older revision'],
   },
+  {
+    name: 'unconfirmed-migration',
+    edit: [`${LAW}/verdict.ts`, 'return facts.isUnproven || facts.mayHaveMigrated ?', 'return facts.isUnproven ?'],
+    test: ['packages/priest/test/law/revisions.heavy.test.ts', 'whose migrate is not deterministic'],
+  },
+  {
+    name: 'disputed-priest-answers',
+    edit: [
+      `${LAW}/verdict.ts`,
+      "action === 'hold' || (action === 'wait'",
+      "why === 'unconfirmed' || (action === 'wait'",
+    ],
+    test: [CHANGED_LAW, 'hold their replies until it is back, if beta presides at level 7'],
+  },
 ]
