@@ -112,14 +112,14 @@ async function runBlocks({ title, blocks }) {
 /** The page promises that one number goes from beta's open vote through the takeover to the client's answer. */
 function checkRescue(output) {
   const number = Number(/Decree (\d+), .*: put citizens\/carl/.exec(output)[1])
-  const runs = [...output.matchAll(/takes over decrees? ([^:]+):/g)].flatMap(([, list]) => list.match(/\d+(-\d+)?/g))
-  const covers = ([first, last = first]) => first <= number && number <= last
-  assert.ok(
-    runs.some((run) => covers(run.split('-').map(Number))),
-    `decree ${number} is not among those taken over: ${runs}`,
-  )
-  assert.match(output, new RegExp(`passes decree ${number} \\(put\\) in ballot \\d+:(?:beta|gamma|delta)`))
-  assert.match(output, new RegExp(`carl is told that its write has passed as decree ${number}$`, 'm'))
+  const names = (pattern) =>
+    [...output.matchAll(pattern)]
+      .flatMap(([, list]) => list.match(/\d+(-\d+)?/g))
+      .map((run) => run.split('-').map(Number))
+      .some(([first, last = first]) => first <= number && number <= last)
+  assert.ok(names(/takes over decrees? ([^:]+):/g), `No line takes over decree ${number}.`)
+  assert.ok(names(/ (?:beta|gamma|delta) passes decrees? (\S+)/g), `No new president passes decree ${number}.`)
+  assert.ok(names(/carl is told that its write has passed as decree (\d+)/g), `Carl is not told of decree ${number}.`)
 }
 
 async function runCommand(line) {
