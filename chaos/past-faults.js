@@ -521,6 +521,6 @@ export const PAST_FAULTS = [
     fix: '7489dab2',
     harm: 'loses data',
     edit: ['packages/parliament/src/signals.ts', '() => hangups++', '() => {}'],
-    test: ['packages/parliament/test/processes/cursor-file.test.ts', 'the closing terminal has killed'],
+    test: ['packages/parliament/test/processes/for-scripts.test.ts', 'the closing terminal has killed'],
   },
 ]

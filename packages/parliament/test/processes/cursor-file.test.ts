@@ -60,22 +60,3 @@ test('it says when a cursor has led to a state, and leaves a file with other con
   writeFileSync(file, 'precious')
   expect([await watch().end(), readFileSync(file, 'utf8')]).toEqual([2, 'precious'])
 })
-
-test('under nohup, a run that the closing terminal has killed is repeated before the cursor moves', async () => {
-  const [log, job] = [join(cluster.folder, 'log'), join(cluster.folder, 'job.sh')]
-  const { decree } = await cluster.citizen().put('a', 'hung up')
-  writeFileSync(file, '')
-  writeFileSync(log, '')
-  writeFileSync(job, `grep -q began "${log}" || { echo "$PPID began"; exec sleep 60; }; echo done`)
-  const words = [process.execPath, PROGRAM, 'watch', 'a', '--cursor-file', file, ...cluster.target]
-  const line = `nohup "${words.join('" "')}" --after ${decree - 1} -- sh "${job}" >>"${log}" 2>&1 & cat`
-  const terminal = cluster.launch(['script', '-qc', line, '/dev/null'])
-  const [, pid] = await eventually('the first run', () => /(\d+) began/.exec(readFileSync(log, 'utf8')))
-  try {
-    terminal.kill('SIGKILL')
-    await stored(decree)
-    expect(readFileSync(log, 'utf8')).toContain('done')
-  } finally {
-    process.kill(Number(pid), 'SIGTERM')
-  }
-})

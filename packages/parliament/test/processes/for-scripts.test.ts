@@ -191,3 +191,19 @@ describe('a law of the user', () => {
     expect((await own.run(['ledger', 'island/alpha'])).stdout).toContain(`passed: ${JSON.stringify(pay)}\n`)
   })
 })
+
+test('watch under nohup repeats a run that the closing terminal has killed, before its cursor moves', async () => {
+  const read = (name: string) => readFileSync(terminal.path(name), 'utf8')
+  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; echo done'
+  for (const [name, text] of Object.entries({ log: '', cursor: '', job })) writeFileSync(terminal.path(name), text)
+  const line = `nohup "$NODE" "$PROGRAM" watch k ${at.join(' ')} --cursor-file cursor -- sh job >>log 2>&1 & wait`
+  const script = terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` })
+  const [, pid] = await eventually('the first run', () => /(\d+) began/.exec(read('log')))
+  try {
+    script.kill('SIGKILL')
+    await eventually('a cursor', () => read('cursor').trim() || null)
+    expect(read('log')).toContain('done')
+  } finally {
+    process.kill(Number(pid), 'SIGTERM')
+  }
+})
