@@ -135,16 +135,15 @@ class Lock:
         return self
 
     def __exit__(self, kind, error, trace):
-        if self._grant.pid != os.getpid():
-            return  # A forked child is leaving its parent's block, and the parent still holds the lock.
         try:
             if error is None:
                 self.check()
         finally:
-            try:
-                self._release(self._grant)
-            finally:
-                self._grant.turn.leave()
+            if self._grant.pid == os.getpid():  # A forked child must not release its parent's lock.
+                try:
+                    self._release(self._grant)
+                finally:
+                    self._grant.turn.leave()
 
     def check(self):
         grant = self._grant

@@ -29,6 +29,8 @@ export async function workOff(citizen, prefix, work, { signal, pauseMs = 1_000, 
       await attempt(key)
       return true
     } catch (error) {
+      // Move the key to the end, also if the attempt has failed before it got the lock.
+      failed.delete(key)
       failed.add(key)
       if (error instanceof WorkError) {
         onError(error.cause)

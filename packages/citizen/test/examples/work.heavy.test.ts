@@ -124,6 +124,17 @@ test('items that have failed wait for the others, and are then retried in turn',
   expect(tried.length).toBeLessThan(25)
 })
 
+test('an item that cannot be locked does not keep other failed items from their retry', async () => {
+  const day = await calmDay()
+  const ship = jest.fn().mockRejectedValueOnce(new Error('it is down'))
+  // The name of a lock is measured as JSON, in which this key is too long.
+  await day.soon(day.shop.putAll(items(['"'.repeat(600), 'lamp'])))
+  const { stop } = startWorker(day, 'ada', ship)
+  await day.pass(10_000)
+  await stop()
+  expect(ship.mock.calls.map(([value]) => value)).toEqual(['lamp', 'lamp'])
+})
+
 test('a key that comes back after its failed item was deleted is a new item', async () => {
   const day = await calmDay()
   await day.soon(day.shop.putAll(items(['a', 'b'])))

@@ -305,6 +305,18 @@ with lock() as held, ThreadPoolExecutor(1) as other:
     expect(requestsOf('end')).toHaveLength(1)
   })
 
+  test('a forked child that leaves the block after the lock has run out gets LockLost', async () => {
+    const job = `
+import os
+with lock() as held:
+    if os.fork() == 0:
+        held._grant.valid_until = time.monotonic()
+        os._exit(type(error_of(lambda: held.__exit__(None, None, None))).__name__ != "LockLost")
+    assert os.wait()[1] == 0`
+    await runJob({}, 15, job)
+    expect(requestsOf('end')).toHaveLength(1)
+  })
+
   test('a Lock builds no opener before its first request, since that reads SSL_CERT_FILE', async () => {
     const job = `
 import importlib, paxon_lock, urllib.request
