@@ -154,6 +154,19 @@ test('a key that comes back after its failed item was deleted is a new item', as
   expect(ship.mock.calls.map(([value]) => value)).toEqual(['a', 'b', 'a', 'new', 'c'])
 })
 
+test('an item that is written again during its successful retry is a new item', async () => {
+  const day = await calmDay()
+  await day.soon(day.shop.putAll(items(['a'])))
+  const ship = jest
+    .fn()
+    .mockRejectedValueOnce(new Error('it is down'))
+    .mockImplementationOnce(() => day.shop.putAll([['to-ship/a', 'new'], ...items(['b'])]))
+  const { stop } = startWorker(day, 'ada', ship)
+  await day.island.until(() => ship.mock.calls.length === 4)
+  await stop()
+  expect(ship.mock.calls.map(([value]) => value)).toEqual(['a', 'a', 'new', 'b'])
+})
+
 test('each error of the work is reported and ends no worker, even with the code CLOSED or at a shutdown', async () => {
   const day = await calmDay()
   await day.soon(day.shop.putAll(items(['1', '2'])))

@@ -234,6 +234,16 @@ test('a command outlives a pause of the command line that its lock outlasts', as
   expect(await end(holder)).toMatchObject({ code: 0, stdout: `job ${job}\n` })
 })
 
+test('a command line that resumes after its lock has expired gives the command no grace period', async () => {
+  const holder = hold('overdue', 'sh job.sh', ['--ttl', '3s'])
+  const [job, guard] = [await jobOf(holder), await guardOf(holder)]
+  jobs.push(guard)
+  process.kill(guard, 'SIGSTOP')
+  holder.kill('SIGSTOP')
+  await besideNextHolder('overdue', []).finally(() => holder.kill('SIGCONT'))
+  expect(await end(holder)).toMatchObject({ code: 3, stdout: `job ${job}\n` })
+})
+
 test('a stopped guard is replaced before it can resume with outdated orders', async () => {
   const holder = hold('backlog', 'sh job.sh', ['--ttl', '3s'])
   const [job, first] = [await jobOf(holder), await guardOf(holder)]
@@ -447,8 +457,11 @@ test.each([
   expect(runs(job)).toBe(false)
 })
 
-test('known processes stand still during the scan before SIGKILL, and so still lead to their children', async () => {
-  const running = terminal.start([], { shell: `exec setsid sh -c 'setsid sh job.sh; echo done'` })
+test.each([
+  ['a group', 'setsid sh'],
+  ['a process without a group of its own', 'sh'],
+])('%s stands still during the scan before SIGKILL, and so still leads to its children', async (_, shell) => {
+  const running = terminal.start([], { shell: `exec ${shell} -c 'setsid sh job.sh; echo done'` })
   const job = await jobOf(running)
   const isStopped = () => readFileSync(`/proc/${running.pid}/stat`, 'utf8').includes(') T ')
   let wasStopped: boolean | undefined
