@@ -221,7 +221,8 @@ export const PAST_FAULTS = [
     fix: '808fe871',
     harm: 'wrong answer',
     edit: UNCOMPARED_DECREE,
-    also: [UNTOLD_BALLOT],
+    // The step checks would stop the priest before it answers, and they do not run in production.
+    also: [UNTOLD_BALLOT, ['testing/step-checks.ts', 'areOn = true', 'areOn = false']],
     test: ['packages/priest/test/requests/own-answer.heavy.test.ts', 'the answer of another decree'],
   },
   // A request was matched with its decree by the number alone.
@@ -299,7 +300,7 @@ export const PAST_FAULTS = [
   // A priest forgot that its ledger is an old copy when it received a snapshot or was restarted, and voted.
   {
     name: 'forgotten-old-copy',
-    fix: '9a947b1b',
+    fix: '65f4b5a2',
     harm: 'loses data',
     edit: ['packages/priest/src/priest.ts', "this.write(ledger, [{ type: 'Doubted', why }])", 'void 0'],
     test: ['packages/priest/test/snapshots/snapshots.heavy.test.ts', 'an old copy that is noticed'],

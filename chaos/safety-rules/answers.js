@@ -4,15 +4,10 @@ const CALLS = 'packages/citizen/src/calls/sending-and-retries.ts'
 const RETRY_TEST = 'packages/citizen/test/calls/retry.test.ts'
 const DOOR = 'packages/priest/src/requests/citizens-door.ts'
 const DOOR_TEST = 'packages/priest/test/requests/citizens-door.test.ts'
-const FOREIGN_ANSWER = pastFault('answer-of-another-decree')
 
 /** @type {readonly import('./entries.js').SafetyRule[]} */
 export const ANSWERS = [
-  {
-    ...FOREIGN_ANSWER,
-    // The step checks would stop the priest before it answers, and they do not run in production.
-    also: [...FOREIGN_ANSWER.also, ['testing/step-checks.ts', 'areOn = true', 'areOn = false']],
-  },
+  pastFault('answer-of-another-decree'),
   {
     name: 'reply-to-earlier-run',
     edit: [DOOR, 'if (ours?.life === forwarded.life)', 'if (ours !== undefined)'],
