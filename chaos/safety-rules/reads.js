@@ -53,7 +53,10 @@ export const READS = [
   {
     name: 'torn-read',
     edit: ['packages/citizen/src/keys/atomically.ts', '(version ?? decree) <= earliest', 'true'],
-    test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'that (?:returns|%s) because of a sum that never was'],
+    test: [
+      'packages/citizen/test/keys/atomically.heavy.test.ts',
+      'that (?:returns|%s) because of a sum that never was',
+    ],
   },
   pastFault('torn-read-across-restore'),
   {
