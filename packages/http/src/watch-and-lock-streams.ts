@@ -29,6 +29,8 @@ class Stream {
   readonly request: OpenRequest
   /** Whether the stream must continue with the full state. Until it starts over, its events are dropped. */
   isWrong = false
+  /** Whether the current watch may have an unwritten wrong event. If so, a new watch resumes after the last line. */
+  isInDoubt = false
   /** The decree and the cursor of the last event written. */
   private decree = 0
   private cursor = ''
@@ -50,6 +52,7 @@ class Stream {
    * it gets a cursor at once with which any priest sends the state.
    */
   withdrawAfter(rightTo: number): void {
+    this.isInDoubt = true
     if (this.decree <= rightTo || this.request.signal.aborted) return
     this.write({ kind: 'seen', decree: this.decree, cursor: cursorOf(placeOf(this.cursor)?.parliament ?? null, null) })
     this.isWrong = true
@@ -156,9 +159,10 @@ export class Streams {
     stopAt: (event: WatchEvent, place: WatchOptions['after']) => Stop | null,
   ): Promise<Stop> {
     let place = after
+    stream.isInDoubt = false
     // Keep events out of this function's variables, or a thousand idle streams would each retain their last one.
     const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) =>
-      done || stream.isWrong
+      done || stream.isWrong || stream.isInDoubt
         ? ({ why: 'paused', place } as const)
         : (stopAt(event, place) ?? { cursor: event.cursor, hasRoom: stream.write(event) })
     for (;;) {
@@ -239,7 +243,7 @@ export async function writeLocks(
 /**
  * Streams the large initial state of a watch by listing the keys page by page. A real watch would buffer changes
  * meanwhile, and start over whenever we end it for a stalled reader. A slow reader might then never finish.
- * @returns the state's cursor; undefined if the priest discarded the state too soon
+ * @returns the state's cursor; undefined if the priest discarded the state too soon, or found it wrong
  */
 async function writeState(
   stream: Stream,
@@ -259,6 +263,7 @@ async function writeState(
   let stopKeeping = keepState()
   // As in `writeLocks`, no page is retained while waiting for the reader.
   const write = ({ decree, entries, next }: Page) => {
+    if (stream.isInDoubt) return null
     const cursor = cursorOf(parliament, next === null ? decree : null)
     const event: WatchEvent = {
       kind: 'state',
@@ -273,6 +278,7 @@ async function writeState(
   try {
     for (;;) {
       const written = await request.inTurn('page', undefined, () => page().then(write))
+      if (written === null) return undefined
       after = written.next ?? after
       if (!written.hasRoom) await request.drained()
       if (written.next === null) return written.cursor

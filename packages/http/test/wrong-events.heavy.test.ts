@@ -4,7 +4,10 @@ import { HttpIsland, linesOf } from '../../../testing/http/http-island.js'
 
 interface Inside extends Pick<HttpHost, 'peersFor'> {
   readonly law: { entries: { get(key: string): { value: string } } }
-  readonly member: { store: { history: object } }
+  readonly member: {
+    store: { history: { agreedTo: number }; applied(decree: number): void }
+    lawKeeper: { stateDiffers(why: string): void }
+  }
   readonly parts: { ledger: { read(): void } }
 }
 
@@ -53,4 +56,32 @@ test('a stream that ends during the rebuild leaves a cursor that gets the state 
   for await (const line of lines) cursor = line.cursor ?? cursor
   const other = island.citizen(island.priests[1]).watch({ key: 'epoch' }, { after: cursor })
   expect((await other.next()).value).toMatchObject({ kind: 'state', entries: [{ value: '11' }] })
+})
+
+test('a quiet stream gets no wrong event from the turn in which its priest finds the fault', async () => {
+  const options = { priests: 3, limits: { outOfTouchMs: 1_000 }, priest: { snapshotIntervals: { decrees: 10 } } }
+  island = await HttpIsland.start(options)
+  const [priest, writer] = [island.priest as unknown as Inside, island.citizen(island.priests[1])]
+  const { store, lawKeeper } = priest.member
+  await writer.put('epoch', '10')
+  await island.inStep()
+  const lines = linesOf(await island.open('/v1/watch?key=epoch'))
+  let last = (await lines.next()).value
+  // The next periodic `seen` is seconds away. Until then the stream stays before the agreed snapshot.
+  while (last.kind !== 'seen') last = (await lines.next()).value
+  for (let i = 0; i < 15; i++) await writer.put('other', '')
+  await eventually('an agreed snapshot', () => store.history.agreedTo >= last.decree)
+  await island.inStep()
+  priest.parts.ledger.read = () => {}
+  priest.law.entries.get('epoch').value = '50'
+  // As when a lagging priest applies a wrong decree, and in the same turn one whose digest it compares.
+  const applied = store.applied.bind(store)
+  store.applied = (decree) => {
+    applied(decree)
+    if (priest.law.entries.get('epoch').value === '51') lawKeeper.stateDiffers('its digest differs')
+  }
+  void writer.increment('epoch').catch(() => {})
+  const rest = []
+  for await (const line of lines) if (line.kind !== 'seen') rest.push(line)
+  expect(rest).toMatchObject([{ kind: 'error' }])
 })
