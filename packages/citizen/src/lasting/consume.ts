@@ -23,8 +23,9 @@ import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-
 export interface ConsumeOptions extends LeadOptions {
   /**
    * Called with all keys as of one decree if changes were lost, as after a restore or a long absence. Rebuild your
-   * results from them, and pass `lock` to those writes. Once `onGap` has begun, no change is handled until a run of it
-   * has resolved, so it may run again. Without it, a gap rejects the call with `STATE_GONE`.
+   * results from them, and pass `lock` to those writes. If `onGap` is interrupted, it runs again before any change is
+   * handled. If its error rejects the call, the cursor stays where it was. Without it, a gap rejects the call with
+   * `STATE_GONE`.
    */
   readonly onGap?: OnGap | undefined
   /**

@@ -5,6 +5,7 @@ import {
   commandLine,
   cursorOf,
   type ErrorReason,
+  mayHeal,
   nameValue,
   ParliamentError,
   placeOf,
@@ -107,15 +108,24 @@ export class Consumer {
   }
 
   async #closeGap({ decree, cursor }: WatchEvent, entries: readonly Entry[]): Promise<void> {
-    const { order, lock } = this.#term
+    const { parts, order, lock } = this.#term
     const { parliament = null } = placeOf(cursor) ?? {}
+    const before = progressIn(this.#stored.text ?? '')
+    const isOurs = before !== null && placeOf(before.cursor)?.parliament === parliament
     this.#job.workBegins()
     try {
       // First store a cursor that leads to the state, as one of another parliament does already. If this attempt is
       // interrupted, the next might otherwise find the changes at some priest, and add them to the rebuilt results.
-      if (placeOf(progressIn(this.#stored.text ?? '')?.cursor)?.parliament === parliament)
-        await this.#move({ cursor: cursorOf(parliament, null), count: 0 })
-      await allOf(await order.onGap?.({ decree, entries }, lock))
+      if (isOurs) await this.#move({ cursor: cursorOf(parliament, null), count: 0 })
+      try {
+        await allOf(await order.onGap?.({ decree, entries }, lock))
+      } catch (error) {
+        // A program may throw to refuse the gap, and try again once the changes are back. So an error that rejects the
+        // call leaves the cursor where it was.
+        const isTransient = error instanceof ParliamentError && mayHeal(error, parts.search.followRestore)
+        if (isOurs && !isTransient) await this.#move(before).catch(() => {})
+        throw error
+      }
       await this.#move({ cursor, count: 0 })
       this.#job.workEnded(true)
     } finally {

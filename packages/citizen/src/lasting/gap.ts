@@ -17,9 +17,10 @@ const LOOK_MS = 1_000
 export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
   const cursor = progressIn(stored)?.cursor
   if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
-  // Keep waiting while the cursor is deleted: the next holder of the lock will store it again.
+  // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again. A cursor without a
+  // decree means that another instance's `onGap` has not finished.
   let now: string | null = stored
-  while (!signal.aborted && (now === stored || now === null)) {
+  while (!signal.aborted && (now === stored || (placeOf(progressIn(now ?? '')?.cursor)?.decree ?? null) === null)) {
     await pause(parts.clock, LOOK_MS, signal)
     now = await get(parts.calls, order.name, { signal }).then(
       ({ value }) => value,
@@ -30,8 +31,9 @@ export async function untilNoGap(parts: Parts, order: Order, stored: string, sig
 
 async function hasGap({ calls, search, watches }: Parts, { topic }: Order, cursor: string, signal: AbortSignal) {
   const { parliament = null, decree = null } = placeOf(cursor) ?? {}
+  if (decree === null) return true
   const isOurs = parliament === null || parliament === search.lastSeen.parliament
-  if (isOurs && ((await calls.status({ signal })).historyFrom ?? 0) <= (decree ?? 0) + 1) return false
+  if (isOurs && ((await calls.status({ signal })).historyFrom ?? 0) <= decree + 1) return false
   // This priest's history does not go back to the cursor, but another's may. A watch asks them all, and starts with the
   // full state only if none has the changes.
   for await (const { kind } of watches.watch(topic, { after: cursor, signal })) return kind === 'state'

@@ -1,5 +1,6 @@
-import type { Citizen, WatchEvent } from '@paxon/citizen'
+import type { Citizen, ConsumeOptions, WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, putBody } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -344,34 +345,69 @@ test('a consumer whose cursor is older than the history is not ready', async () 
   expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
 })
 
-test('a consumer handles no change on top of an unfinished onGap, although the changes have come back', async () => {
-  const { island, citizen, soon, write, restart, cursor } = await setUp(OFTEN, ALL)
-  const [gamma, stop] = [island.host('gamma'), new AbortController()]
+type OnGap = NonNullable<ConsumeOptions['onGap']>
+
+/** Stores a consumer's cursor. Only gamma has the 30 changes after it, and gamma is down. */
+async function setUpGap() {
+  const all = await setUp(OFTEN, ALL)
+  const { island, citizen, soon, write, restart, cursor } = all
   await soon(citizen.put('consumer', cursor))
   await write(30)
   await island.pass(500)
   for (const host of [island.host('alpha'), island.host('beta')])
     await restart(host, () => filesOf(host, 'notes').map((file) => host.disk.remove(file)))
-  gamma.kill()
+  island.host('gamma').kill()
   /** Counts the writes of `k`, whose values count from 0. */
-  const consume = (afterRebuild: () => void, signal?: AbortSignal) =>
+  const consume = (options: ConsumeOptions) =>
     citizen.consume(
       'consumer',
       { key: 'k' },
       async (changes, tx) => tx.put('count', `${Number((await tx.get('count')).value) + changes.length}`),
-      {
-        signal,
-        onError() {},
-        onGap: ({ entries }, lock) =>
-          citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock }).then(afterRebuild),
-      },
+      { onError() {}, ...options },
     )
-  await soon(consume(() => stop.abort(), stop.signal))
-  await restart(gamma)
-  void consume(() => {})
+  return { ...all, consume }
+}
+
+test.each(['an abort', 'a transient error'])(
+  'a consumer handles no change on top of an unfinished onGap, although the changes have come back: %s',
+  async (cause) => {
+    const { island, citizen, soon, write, restart, consume } = await setUpGap()
+    const stop = new AbortController()
+    const rebuild: OnGap = ({ entries }, lock) => citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock })
+    const onGap: OnGap = async (state, lock) => {
+      await rebuild(state, lock)
+      if (cause !== 'an abort') throw new ParliamentError('NO_PRESIDENT', 'not now')
+      stop.abort()
+      throw stop.signal.reason
+    }
+    await soon(Promise.allSettled([consume({ onGap, signal: stop.signal, onError: () => stop.abort() })]))
+    await restart(island.host('gamma'))
+    void consume({ onGap: rebuild })
+    await island.pass(5_000)
+    await write(1)
+    await island.pass(1_000)
+    expect(await soon(citizen.get('count'))).toMatchObject({ value: '31' })
+    citizen.close()
+  },
+)
+
+test('a consumer whose onGap refuses a gap keeps its cursor, and handles the changes when they return', async () => {
+  const { island, citizen, soon, restart, cursor, consume } = await setUpGap()
+  const reason = new Error('each change is needed')
+  const onGap = () => Promise.reject(reason)
+  expect(await soon(Promise.allSettled([consume({ onGap })]))).toEqual([{ status: 'rejected', reason }])
+  expect(await soon(citizen.get('consumer'))).toMatchObject({ value: cursor })
+  await restart(island.host('gamma'))
+  void consume({ onGap })
   await island.pass(5_000)
-  await write(1)
-  await island.pass(1_000)
-  expect(await soon(citizen.get('count'))).toMatchObject({ value: '31' })
+  expect(await soon(citizen.get('count'))).toMatchObject({ value: '30' })
   citizen.close()
+})
+
+test('a consumer whose cursor leads to the state is not ready, although the history is complete', async () => {
+  const { citizen, soon, cursor } = await setUp()
+  await soon(citizen.put('consumer', cursor.replace(/\d+$/, 'state')))
+  const consuming = citizen.consume('consumer', { key: 'k' }, () => {})
+  const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
+  expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
 })
