@@ -194,7 +194,7 @@ describe('a law of the user', () => {
 
 test('watch under nohup repeats a run that the closing terminal has killed, before its cursor moves', async () => {
   const read = (name: string) => readFileSync(terminal.path(name), 'utf8')
-  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; echo done'
+  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; grep -q entries && echo done'
   for (const [name, text] of Object.entries({ log: '', cursor: '', job })) writeFileSync(terminal.path(name), text)
   const line = `nohup "$NODE" "$PROGRAM" watch k ${at.join(' ')} --cursor-file cursor -- sh job >>log 2>&1 & wait`
   const script = terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` })
