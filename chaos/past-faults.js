@@ -524,4 +524,12 @@ export const PAST_FAULTS = [
     edit: ['packages/parliament/src/signals.ts', '() => hangups++', '() => {}'],
     test: ['packages/parliament/test/processes/for-scripts.test.ts', 'the closing terminal has killed'],
   },
+  // A quiet HTTP stream wrote a wrong event after its priest had found the fault, and never withdrew it.
+  {
+    name: 'late-wrong-line',
+    fix: '3c5c1aa5',
+    harm: 'wrong answer',
+    edit: ['packages/http/src/watch-and-lock-streams.ts', 'this.isInDoubt = true', 'this.isInDoubt = false'],
+    test: ['packages/http/test/wrong-events.heavy.test.ts', 'a quiet stream gets no wrong event'],
+  },
 ]
