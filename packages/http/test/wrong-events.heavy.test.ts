@@ -1,3 +1,4 @@
+import { Citizen } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, linesOf } from '../../../testing/http/http-island.js'
@@ -12,7 +13,10 @@ interface Inside extends Pick<HttpHost, 'peersFor'> {
 }
 
 let island: HttpIsland
-afterEach(() => island.stop())
+afterEach(() => {
+  jest.restoreAllMocks()
+  return island.stop()
+})
 
 /** Opens a stream at a priest that then sends 51 in place of 11. */
 async function wrongStream(prepare: (priest: Inside) => void) {
@@ -84,4 +88,22 @@ test('a quiet stream gets no wrong event from the turn in which its priest finds
   const rest = []
   for await (const line of lines) if (line.kind !== 'seen') rest.push(line)
   expect(rest).toMatchObject([{ kind: 'error' }])
+})
+
+test('a long state gets no page that was read just before its priest found the fault', async () => {
+  island = await HttpIsland.start({ priests: 3 })
+  const [priest, writer] = [island.priest as unknown as Inside, island.citizen(island.priests[1])]
+  await writer.put('epoch', '10')
+  for (const key of ['w', 'x', 'y', 'z']) await writer.put(key, 'v'.repeat(400_000))
+  await island.inStep()
+  priest.law.entries.get('epoch').value = '50'
+  const { page } = Citizen.prototype
+  jest.spyOn(Citizen.prototype, 'page').mockImplementation(async function (this: Citizen, what, options) {
+    const result = await page.call(this, what, options)
+    // The read that precedes the stream has a limit.
+    if (options?.limit === undefined) priest.member.lawKeeper.stateDiffers('its digest differs')
+    return result
+  })
+  const { value } = await linesOf(await island.open('/v1/watch?prefix=')).next()
+  expect([value.first, value.more, value.entries[0].value]).toEqual([true, true, '10'])
 })
