@@ -15,17 +15,18 @@ const LOOK_MS = 1_000
  * @param stored the value of the cursor's key
  */
 export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
-  const cursor = progressIn(stored)?.cursor
-  if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
-  // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again. A cursor without a
-  // decree means that another instance's `onGap` has not finished.
-  let now: string | null = stored
-  while (!signal.aborted && (now === stored || (placeOf(progressIn(now ?? '')?.cursor)?.decree ?? null) === null)) {
-    await pause(parts.clock, LOOK_MS, signal)
-    now = await get(parts.calls, order.name, { signal }).then(
-      ({ value }) => value,
-      () => null,
-    )
+  // Check each new cursor: another instance's `onGap` moves it before it runs, and moves it back if it throws.
+  for (let now = stored; !signal.aborted; ) {
+    const [checked, cursor] = [now, progressIn(now)?.cursor]
+    if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
+    while (!signal.aborted && now === checked) {
+      await pause(parts.clock, LOOK_MS, signal)
+      // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again.
+      now = await get(parts.calls, order.name, { signal }).then(
+        ({ value }) => value ?? checked,
+        () => checked,
+      )
+    }
   }
 }
 

@@ -411,3 +411,49 @@ test('a consumer whose cursor leads to the state is not ready, although the hist
   const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
   expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
 })
+
+test.each([
+  ['before', 'resolves'],
+  ['during', 'resolves'],
+  ['before', 'throws'],
+  ['during', 'throws'],
+])("a consumer that starts %s another's onGap is ready only if that closes the gap: it %s", async (start, ending) => {
+  const { island, citizen, consume } = await setUpGap()
+  const [second, holder, nextHolder] = [citizenOf(island, ALL), citizenOf(island, ALL), citizenOf(island, ALL)]
+  let [release, endGap, isReady] = [() => {}, null as (() => void) | null, false]
+  const onGap = () =>
+    new Promise<void>((resolve, reject) => {
+      endGap = ending === 'resolves' ? resolve : () => reject(new Error('each change is needed'))
+    })
+  const hold = () =>
+    new Promise<void>((resolve) => {
+      release = resolve
+    })
+  // Others hold the lock before and after the first consumer, so that the second only waits.
+  for (const queue of [() => holder.lead('consumer', hold), () => consume({ onGap })]) {
+    queue().catch(() => {})
+    await island.pass(1_000)
+  }
+  void nextHolder.lead('consumer', hold)
+  await island.pass(1_000)
+  const startSecond = () =>
+    second
+      .consume('consumer', { key: 'k' }, () => {})
+      .ready?.then(
+        () => {
+          isReady = true
+        },
+        () => {},
+      )
+  if (start === 'before') void startSecond()
+  await island.pass(5_000)
+  release()
+  await island.until(() => endGap !== null)
+  if (start === 'during') void startSecond()
+  await island.pass(5_000)
+  expect(isReady).toBe(false)
+  endGap?.()
+  await island.pass(10_000)
+  expect(isReady).toBe(ending === 'resolves')
+  for (const each of [citizen, second, holder, nextHolder]) each.close()
+})
