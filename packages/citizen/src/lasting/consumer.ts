@@ -123,7 +123,7 @@ export class Consumer {
         // A program may throw to refuse the gap, and try again once the changes are back. So an error that rejects the
         // call leaves the cursor where it was.
         const isTransient = error instanceof ParliamentError && mayHeal(error, parts.search.followRestore)
-        if (isOurs && !isTransient) await this.#move(before).catch(() => {})
+        if (isOurs && !isTransient) await this.#moveBack(before, error)
         throw error
       }
       await this.#move({ cursor, count: 0 })
@@ -131,6 +131,21 @@ export class Consumer {
     } finally {
       this.#job.workEnded(false)
     }
+  }
+
+  /**
+   * Restores the cursor after `onGap` has thrown. If that may have succeeded, the call must reject even if the lock is
+   * lost. A retry could otherwise add the changes to the rebuilt results.
+   */
+  async #moveBack(before: Progress, error: unknown): Promise<void> {
+    const transaction = new CursorTransaction(this.#term, textOfProgress(before))
+    try {
+      await transaction.begin(this.#stored.text)
+      await transaction.commit()
+    } catch {
+      if (!transaction.mayHavePassed) return
+    }
+    this.#job.giveUp(error)
   }
 
   /** Advances the cursor without running the handler. */

@@ -46,11 +46,11 @@ export class CursorTransaction {
   changed: readonly string[] = []
   /** Whether the transaction failed because the handler threw, possibly from a call that it made. */
   hasThrown = false
+  /** Whether a commit was sent and got no answer. */
+  mayHavePassed = false
   readonly #term: Term
   readonly #cursor: string
   #leaveTurn = () => {}
-  /** Whether a commit was sent and got no answer. */
-  #mayHavePassed = false
 
   /** @param decrees describes the batch for errors: `decrees 5 to 7` */
   constructor(term: Term, cursor: string, decrees = '') {
@@ -181,7 +181,7 @@ export class CursorTransaction {
     const then = [...writes].map(([key, put]) => put ?? { delete: key })
     const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
     const { ok } = await transact(parts.calls, request, limits).catch((error: ParliamentError) => {
-      this.#mayHavePassed ||= error.outcome === 'unknown'
+      this.mayHavePassed ||= error.outcome === 'unknown'
       throw error
     })
     if (ok) return null
@@ -193,7 +193,7 @@ export class CursorTransaction {
       // committing the same batch.
       return lockLostError(lock)
     }
-    if (this.#mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
+    if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 

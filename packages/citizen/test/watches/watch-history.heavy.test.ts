@@ -457,3 +457,24 @@ test.each([
   expect(isReady).toBe(ending === 'resolves')
   for (const each of [citizen, second, holder, nextHolder]) each.close()
 })
+
+test.each([0, 1, 2])('a consumer that moves its cursor back rejects, despite an outage after %i ms', async (ms) => {
+  const { island, citizen, soon, consume } = await setUpGap()
+  let [runs, hasRejected] = [0, false]
+  const onGap: OnGap = async ({ entries }, lock) => {
+    await citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock })
+    if (runs++ === 0) throw new Error('a bug')
+  }
+  consume({ onGap }).catch(() => {
+    hasRejected = true
+  })
+  await island.until(() => runs === 1)
+  await island.pass(ms)
+  for (const name of ['alpha', 'beta']) island.host(name).kill()
+  await island.pass(30_000)
+  for (const name of ALL) void island.host(name).start(OFTEN)
+  await island.pass(40_000)
+  expect(await soon(citizen.get('count'))).toMatchObject({ value: '30' })
+  expect(runs).toBe(hasRejected ? 1 : 2)
+  citizen.close()
+})
