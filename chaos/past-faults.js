@@ -532,4 +532,20 @@ export const PAST_FAULTS = [
     edit: ['packages/http/src/watch-and-lock-streams.ts', 'this.isInDoubt = true', 'this.isInDoubt = false'],
     test: ['packages/http/test/wrong-events.heavy.test.ts', 'a quiet stream gets no wrong event'],
   },
+  // A consumer became ready when another instance's `onGap` threw, although the gap remained.
+  {
+    name: 'ready-after-refused-gap',
+    fix: '19253761',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/lasting/gap.ts', 'if (cursor === undefined ||', 'if (now !== stored || !cursor ||'],
+    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'is ready only if that closes the gap'],
+  },
+  // A consumer moved its cursor back after `onGap` threw, lost the answer and its lock, and counted changes twice.
+  {
+    name: 'unanswered-move-back',
+    fix: '1e700a42',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/lasting/consumer.ts', 'if (!transaction.mayHavePassed) return', 'return'],
+    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'moves its cursor back rejects'],
+  },
 ]
