@@ -24,6 +24,7 @@ export const ALL_RELEASES: readonly Release[] = [
   { release: '0.11.0', level: 9 },
   { release: '0.12.0', level: 9 },
   { release: '0.13.0', level: 9 },
+  { release: '0.14.0', level: 9 },
 ]
 /** Those whose programs are kept. */
 export const RELEASES = ALL_RELEASES.filter(({ release }) => isArchived(release, 'packages'))
