@@ -144,7 +144,7 @@ test('under load too, the log says why the numbers jump at a change of the roll'
   await island.done(citizen.changeRoll({ remove: ['delta'] }))
   await island.pass(5_000)
   expect(logged(island.host('alpha'), 'decrees passed').map(({ msg }) => msg)).toContainEqual(
-    expect.stringMatching(/Success; \d+ are olive-days: .*new roll/),
+    expect.stringMatching(/Success; .*; \d+ are olive-days: .*new roll/),
   )
   citizen.close()
 })
