@@ -128,12 +128,13 @@ async function eachLogs(names, span, fields) {
   for (const name of names) await oneLogs([name], span, fields)
 }
 
-/** God logs nothing but JSON and greets once, and the lines of CONTAINERS for such logs work. */
+/** God logs nothing but JSON, greets once and logs no bare id, and the lines of CONTAINERS for such logs work. */
 function checkJsonLogs() {
   const run = (line) => execFileSync('bash', ['-o', 'pipefail', '-c', line], { cwd: ROOT, encoding: 'utf8' }).trim()
   const ofGod = run(`docker logs ${containerOf('god')} 2>&1`).split('\n')
   const greetings = ofGod.map((line) => JSON.parse(line)).filter(({ event }) => event === 'works')
   assert.equal(greetings.length, 1)
+  assert.doesNotMatch(ofGod.join('\n'), /"msg":"parliament [0-9a-f]+"/)
   assert.ok(PRIESTS.includes(greetings[0].president))
   const page = readFileSync(join(ROOT, 'docs/operations/CONTAINERS.md'), 'utf8')
   const [, jq, pretty] = /^```bash\n(.*)\n(.*)\n```/m.exec(page)
