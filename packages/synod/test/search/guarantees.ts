@@ -178,10 +178,20 @@ export class Guarantees {
         fail(
           `EARLY ANSWER: ${core.me.name} answers request ${tag} with decree ${number}, which had passed before it came`,
         )
-      // A later ballot may pass an old petition after a raise, but the ballot that took the petition must not.
-      if (petition.level !== null && petition.level !== level && petition.ballot === core.lastTried)
+      if (petition.level !== null && petition.level !== level && !this.wasRaiseUnseenIn(petition.ballot))
         fail(`WRONG LEVEL: ${decreeText(decree)} was made for level ${petition.level}, and is applied at ${level}`)
     }
+  }
+
+  /**
+   * Whether this ballot proposed another decree for the number of the raise. It then knew nothing of the raise, which a
+   * later ballot has put before its petitions by B3. That is a stated limit. A run has only one raise that counts.
+   */
+  private wasRaiseUnseenIn(ballot: Ballot | null): boolean {
+    const isRaise = (decree: Decree) => decreeText(decree).startsWith('raise')
+    const number = this.watcher.latestLaw.decrees.findIndex(isRaise) + 1
+    const proposal = ballot === null ? undefined : this.watcher.begunAs(number, ballot)
+    return proposal !== undefined && !isRaise(proposal.decree)
   }
 }
 

@@ -176,7 +176,7 @@ export class Watcher {
     }
   }
 
-  private begunAs(number: number, ballot: Ballot): BallotOnRecord | undefined {
+  begunAs(number: number, ballot: Ballot): BallotOnRecord | undefined {
     return this.chronicle.ballotsOf(number).find((other) => sameBallot(other.ballot, ballot))
   }
 
