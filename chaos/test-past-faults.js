@@ -12,8 +12,8 @@ import { SAFETY_RULES } from './safety-rules/index.js'
  * In a copy of the checkout, the tests of past-faults.js must first pass. Then each fault is put back in turn, and its
  * test must fail. If the fault loses data or gives a wrong answer, that test must also belong to the gate.
  *
- * ./scripts/test-system safety-rules [NAME…] does the same for the rules of docs/internals/SAFETY.md: it takes out each
- * rule in turn, and a test of the gate must fail.
+ * ./scripts/test-system safety-rules [NAME…] does the same for the rules of docs/internals/SAFETY.md: it takes out
+ * each rule in turn, and a test of the gate must fail.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The parts of the gate. Each suite of jest runs in the part of its name. */
