@@ -178,6 +178,25 @@ test('a write is applied at the level for which it was encoded, although a pries
   expect(chamber.law('alpha')).toEqual(['olive-day', 'raise 2'])
 })
 
+// This is why each feature level must read the decrees of all lower ones.
+test('after two elections, a write for the old level can pass behind a raise that its president never saw', () => {
+  const chamber = new Chamber({ latestLevel: 2, silent: true })
+  chamber.install('alpha', ['beta', 'gamma'])
+  beat(chamber, 'alpha', 'beta', 'gamma')
+  chamber.settle('alpha')
+  chamber.drop(null, null)
+  chamber.preside('beta', ['gamma'])
+  chamber.drop(null, null)
+  chamber.petition('beta', `x for level ${chamber.level('beta')}`)
+  chamber.settle('beta')
+  // Alpha keeps its own vote for the raise, since it misses beta's olive-day for that number.
+  chamber.deliverAll('beta', 'alpha', 'BeginBallot')
+  chamber.settle('alpha')
+  chamber.drop(null, null)
+  chamber.install('alpha', ['gamma'])
+  expect(chamber.law('alpha')).toEqual(['olive-day', 'raise 2', 'x for level 1'])
+})
+
 test('a write survives a follower that is asked twice for its vote and stops before its sync', () => {
   const chamber = presidedOver()
   chamber.petition('alpha', 'x')
