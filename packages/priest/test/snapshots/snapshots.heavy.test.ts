@@ -265,6 +265,38 @@ test.each([false, true])('an old copy that is noticed early never votes (restart
   expect(logged(follower, 'ledger')).toEqual([expect.stringContaining(`${president.name} remembers`)])
 })
 
+test('an old copy never votes if its ledger is reopened in the turn of the handshake that exposes it', async () => {
+  const island = await foundedWithSmallWindow()
+  const { president, follower } = island
+  const writer = await Writer.at(island, president)
+  const [third] = hosts(island).filter((host) => host !== president && host !== follower) as [Host]
+  third.kill()
+  follower.kill()
+  const copy = follower.copy()
+  void follower.start(OFTEN)
+  await writer.write(1)
+  follower.kill()
+  follower.restore(copy)
+  president.freeze()
+  void follower.start(OFTEN)
+  await island.until(() => follower.status.state === 'legislator')
+  // A snapshot that arrives causes such a reopening. The protocol core then stops before it has seen the handshake.
+  const { priest } = follower
+  const peerMet = priest.peerMet.bind(priest)
+  priest.peerMet = (...args) => {
+    priest.peerMet = peerMet
+    peerMet(...args)
+    priest.reopenLedger(priest.member)
+    president.kill()
+  }
+  president.thaw()
+  await island.until(() => !president.isUp)
+  void third.start(OFTEN)
+  await island.pass(10_000)
+  expect(follower.status.state).not.toBe('legislator')
+  expect(logged(follower, 'ledger')).toEqual([expect.stringContaining(`${president.name} remembers`)])
+})
+
 test('where all snapshots are damaged after ledgers were cut, each priest says what it waits for', async () => {
   const island = await foundedWithSmallWindow()
   const writer = await Writer.at(island, island.president)
