@@ -165,7 +165,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
         new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
       )
     const tell = () => signal.aborted || onReady()
-    // Become ready even if the gap check fails; the consumer reports its own errors.
+    // Become ready even if the gap check fails for good; the consumer reports its own errors.
     if (stored && order.onGap === undefined) void untilNoGap(parts, order, stored, signal).then(tell, tell)
     else tell()
     if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')

@@ -4,6 +4,7 @@ import type { Parts } from '../parts.js'
 import { pause } from '../signals.js'
 import { progressIn } from './backlog.js'
 import type { Order } from './job.js'
+import { retrying } from './retry-loop.js'
 
 /**
  * How often, in ms, to check whether another instance of the consumer has moved the cursor past a gap in the history.
@@ -18,7 +19,8 @@ export async function untilNoGap(parts: Parts, order: Order, stored: string, sig
   // Check each new cursor: another instance's `onGap` moves it before it runs, and moves it back if it throws.
   for (let now = stored; !signal.aborted; ) {
     const [checked, cursor] = [now, progressIn(now)?.cursor]
-    if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
+    // Repeat a check that fails in an outage, since it says nothing about the gap.
+    if (cursor === undefined || !(await retrying(parts, { signal }, () => hasGap(parts, order, cursor, signal)))) return
     while (!signal.aborted && now === checked) {
       await pause(parts.clock, LOOK_MS, signal)
       // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again.

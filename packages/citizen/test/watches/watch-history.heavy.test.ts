@@ -334,15 +334,23 @@ describe('a slow reader of a long state', () => {
   })
 })
 
-test('a consumer whose cursor is older than the history is not ready', async () => {
+test.each([null, 3, 4, 5, 6])('a consumer at a gap is not ready, with an outage after %s ms', async (ms) => {
   const { island, alpha, citizen, soon, write, restart, cursor } = await setUp()
   await soon(citizen.put('consumer', cursor))
   await write(45)
   await island.pass(500)
   await restart(alpha, () => alpha.disk.remove(`${filesOf(alpha, 'notes')[1]}`))
-  const consuming = citizen.consume('consumer', { key: 'k' }, () => {})
+  await soon(citizen.get('k'))
+  const consuming = citizen.consume('consumer', { key: 'k' }, () => {}, { onError() {} })
+  const endings = Promise.allSettled([consuming.ready, consuming])
+  if (ms !== null) {
+    await island.pass(ms)
+    alpha.kill()
+    await island.pass(30_000)
+    void alpha.start(OFTEN)
+  }
   const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
-  expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
+  expect(await soon(endings)).toMatchObject([gone, gone])
 })
 
 type OnGap = NonNullable<ConsumeOptions['onGap']>
