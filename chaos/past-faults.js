@@ -545,7 +545,7 @@ export const PAST_FAULTS = [
     name: 'unanswered-move-back',
     fix: '1e700a42',
     harm: 'wrong answer',
-    edit: ['packages/citizen/src/lasting/consumer.ts', 'if (!transaction.mayHavePassed) return', 'return'],
+    edit: ['packages/citizen/src/lasting/consumer.ts', 'return transaction.mayHavePassed', 'return false'],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'moves its cursor back rejects'],
   },
 ]

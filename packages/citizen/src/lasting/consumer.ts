@@ -123,7 +123,9 @@ export class Consumer {
         // A program may throw to refuse the gap, and try again once the changes are back. So an error that rejects the
         // call leaves the cursor where it was.
         const isTransient = error instanceof ParliamentError && mayHeal(error, parts.search.followRestore)
-        if (isOurs && !isTransient) await this.#moveBack(before, error)
+        // If the cursor may have moved back, reject even if the lock is lost. A retry could otherwise add the changes
+        // to the rebuilt results.
+        if (isOurs && !isTransient && (await this.#moveBack(before))) return this.#job.giveUp(error)
         throw error
       }
       await this.#move({ cursor, count: 0 })
@@ -133,19 +135,16 @@ export class Consumer {
     }
   }
 
-  /**
-   * Restores the cursor after `onGap` has thrown. If that may have succeeded, the call must reject even if the lock is
-   * lost. A retry could otherwise add the changes to the rebuilt results.
-   */
-  async #moveBack(before: Progress, error: unknown): Promise<void> {
+  /** Restores the cursor after `onGap` has thrown. @returns whether that may have succeeded */
+  async #moveBack(before: Progress): Promise<boolean> {
     const transaction = new CursorTransaction(this.#term, textOfProgress(before))
     try {
       await transaction.begin(this.#stored.text)
       await transaction.commit()
+      return true
     } catch {
-      if (!transaction.mayHavePassed) return
+      return transaction.mayHavePassed
     }
-    this.#job.giveUp(error)
   }
 
   /** Advances the cursor without running the handler. */
