@@ -24,8 +24,8 @@ export interface ConsumeOptions extends LeadOptions {
   /**
    * Called with all keys as of one decree if changes were lost, as after a restore or a long absence. Rebuild your
    * results from them, and pass `lock` to those writes. If `onGap` is interrupted, it runs again before any change is
-   * handled. If its error rejects the call, the cursor stays where it was. Without it, a gap rejects the call with
-   * `STATE_GONE`.
+   * handled. If its error rejects the call, the cursor is moved back to where it was, unless an outage prevents that.
+   * Without `onGap`, a gap rejects the call with `STATE_GONE`.
    */
   readonly onGap?: OnGap | undefined
   /**
