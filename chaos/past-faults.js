@@ -540,6 +540,14 @@ export const PAST_FAULTS = [
     edit: ['packages/citizen/src/lasting/gap.ts', 'if (cursor === undefined ||', 'if (now !== stored || !cursor ||'],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'is ready only if that closes the gap'],
   },
+  // A consumer became ready at a gap, because an outage made its check fail.
+  {
+    name: 'ready-after-failed-check',
+    fix: 'bb837661',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/lasting/gap.ts', 'retrying(parts, { signal }, () => hasGap(', '(hasGap('],
+    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'a consumer at a gap is not ready'],
+  },
   // A consumer moved its cursor back after `onGap` threw, lost the answer and its lock, and counted changes twice.
   {
     name: 'unanswered-move-back',
