@@ -545,7 +545,7 @@ export const PAST_FAULTS = [
     name: 'ready-after-failed-check',
     fix: 'bb837661',
     harm: 'wrong answer',
-    edit: ['packages/citizen/src/lasting/gap.ts', 'retrying(parts, { signal }, () => hasGap(', '(hasGap('],
+    edit: ['packages/citizen/src/lasting/gap.ts', 'retrying(parts, limits, () => hasGap(', '(hasGap('],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'a consumer at a gap is not ready'],
   },
   // A consumer moved its cursor back after `onGap` threw, lost the answer and its lock, and counted changes twice.

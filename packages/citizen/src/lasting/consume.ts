@@ -166,7 +166,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
       )
     const tell = () => signal.aborted || onReady()
     // Become ready even if the gap check fails for good; the consumer reports its own errors.
-    if (stored && order.onGap === undefined) void untilNoGap(parts, order, stored, signal).then(tell, tell)
+    if (stored && order.onGap === undefined)
+      void untilNoGap(parts, order, stored, { signal, deadlineMs }).then(tell, tell)
     else tell()
     if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')
   } catch (error) {

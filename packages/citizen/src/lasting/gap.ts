@@ -4,27 +4,30 @@ import type { Parts } from '../parts.js'
 import { pause } from '../signals.js'
 import { progressIn } from './backlog.js'
 import type { Order } from './job.js'
-import { retrying } from './retry-loop.js'
+import { type AttemptLimits, retrying } from './retry-loop.js'
 
 /**
  * How often, in ms, to check whether another instance of the consumer has moved the cursor past a gap in the history.
  */
 const LOOK_MS = 1_000
 
+type Limits = Omit<AttemptLimits, 'failFast'>
+
 /**
  * Resolves once no changes after a consumer's cursor are missing from the history.
  * @param stored the value of the cursor's key
  */
-export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
+export async function untilNoGap(parts: Parts, order: Order, stored: string, limits: Limits): Promise<void> {
+  const { signal } = limits
   // Check each new cursor: another instance's `onGap` moves it before it runs, and moves it back if it throws.
   for (let now = stored; !signal.aborted; ) {
     const [checked, cursor] = [now, progressIn(now)?.cursor]
     // Repeat a check that fails in an outage, since it says nothing about the gap.
-    if (cursor === undefined || !(await retrying(parts, { signal }, () => hasGap(parts, order, cursor, signal)))) return
+    if (cursor === undefined || !(await retrying(parts, limits, () => hasGap(parts, order, cursor, limits)))) return
     while (!signal.aborted && now === checked) {
       await pause(parts.clock, LOOK_MS, signal)
       // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again.
-      now = await get(parts.calls, order.name, { signal }).then(
+      now = await get(parts.calls, order.name, limits).then(
         ({ value }) => value ?? checked,
         () => checked,
       )
@@ -32,14 +35,14 @@ export async function untilNoGap(parts: Parts, order: Order, stored: string, sig
   }
 }
 
-async function hasGap({ calls, search, watches }: Parts, { topic }: Order, cursor: string, signal: AbortSignal) {
+async function hasGap({ calls, search, watches }: Parts, { topic }: Order, cursor: string, limits: Limits) {
   const { parliament = null, decree = null } = placeOf(cursor) ?? {}
   if (decree === null) return true
   const isOurs = parliament === null || parliament === search.lastSeen.parliament
-  if (isOurs && ((await calls.status({ signal })).historyFrom ?? 0) <= decree + 1) return false
+  if (isOurs && ((await calls.status(limits)).historyFrom ?? 0) <= decree + 1) return false
   // This priest's history does not go back to the cursor, but another's may. A watch asks them all, and starts with the
   // full state only if none has the changes.
-  for await (const { kind } of watches.watch(topic, { after: cursor, signal })) return kind === 'state'
+  for await (const { kind } of watches.watch(topic, { after: cursor, signal: limits.signal })) return kind === 'state'
   return false
 }
 

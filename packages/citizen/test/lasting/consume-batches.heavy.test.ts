@@ -1,4 +1,5 @@
 import { type ConsumeOptions, type KeyChange, ParliamentError, type Tx } from '@paxon/citizen'
+import { citizenOf } from '../../../../testing/citizen/citizen.js'
 import {
   add,
   count,
@@ -138,6 +139,17 @@ test('a standby at a gap is not ready after an outage, or while the cursor is de
   await soon(held.release())
   await island.pass(5_000)
   expect(isReady).toHaveBeenCalled()
+})
+
+test("a standby becomes ready within its own deadline, over a link too slow for the citizen's", async () => {
+  const { island, bob, soon, consume, storeCursor } = await setUp()
+  await storeCursor()
+  await soon(bob.acquire('c'))
+  const hasty = citizenOf(island, ['alpha'], { deadlineMs: 150 })
+  await soon(hasty.get('c'))
+  island.delayMs = () => 100
+  await expect(soon(Promise.resolve(consume(count, { deadlineMs: 5_000 }, hasty).ready))).resolves.toBeUndefined()
+  hasty.close()
 })
 
 test('the cursor passes a gap only after onGap has dealt with the whole state', async () => {
