@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Citizen, ConsumeOptions, WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, putBody } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
@@ -336,11 +337,11 @@ describe('a slow reader of a long state', () => {
 
 test.each([null, 3, 4, 5, 6])('a consumer at a gap is not ready, with an outage after %s ms', async (ms) => {
   const { island, alpha, citizen, soon, write, restart, cursor } = await setUp()
-  await soon(citizen.put('consumer', cursor))
   await write(45)
   await island.pass(500)
   await restart(alpha, () => alpha.disk.remove(`${filesOf(alpha, 'notes')[1]}`))
-  await soon(citizen.get('k'))
+  // Only one decree after this cursor is missing.
+  await soon(citizen.put('consumer', cursor.replace(/\d+$/, `${Number(alpha.status.historyFrom) - 2}`)))
   const consuming = citizen.consume('consumer', { key: 'k' }, () => {}, { onError() {} })
   const endings = Promise.allSettled([consuming.ready, consuming])
   if (ms !== null) {
@@ -487,4 +488,33 @@ test.each([0, 1, 2])('a consumer that moves its cursor back rejects, despite an 
   expect(await soon(citizen.get('count'))).toMatchObject({ value: '30' })
   expect(runs).toBe(hasRejected ? 1 : 2)
   citizen.close()
+})
+
+test('a consumer that has moved its cursor back rejects, although its lock is lost before the release', async () => {
+  const { citizen, soon, consume } = await setUpGap()
+  const onGap = jest.fn(async () => {
+    const { holders } = await citizen.lockStatus('consumer')
+    const freeAfterCommit = (call: unknown) => {
+      if (Object(call).kind !== 'petition') return
+      unsubscribe('paxon:call:end', freeAfterCommit)
+      for (const { lease, token } of holders) void citizen.freeLock('consumer', { lease, token })
+    }
+    subscribe('paxon:call:end', freeAfterCommit)
+    throw new Error('a bug')
+  })
+  await expect(soon(consume({ onGap }))).rejects.toThrow('a bug')
+  expect(onGap).toHaveBeenCalledTimes(1)
+})
+
+test('a consumer that is stopped during its gap check makes no further calls', async () => {
+  const { island, citizen, soon, cursor } = await setUp()
+  await soon(citizen.put('consumer', cursor))
+  const stop = new AbortController()
+  const started = jest.fn((call: unknown) => Object(call).kind === 'status' && stop.abort())
+  subscribe('paxon:call:start', started)
+  await soon(citizen.consume('consumer', { key: 'k' }, () => {}, { signal: stop.signal }))
+  started.mockClear()
+  await island.pass(1_000)
+  unsubscribe('paxon:call:start', started)
+  expect(started).not.toHaveBeenCalled()
 })
