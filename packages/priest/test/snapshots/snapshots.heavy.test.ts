@@ -281,7 +281,11 @@ test('an old copy never votes if its ledger is reopened in the turn of the hands
   void follower.start(OFTEN)
   await island.until(() => follower.status.state === 'legislator')
   // A snapshot that arrives causes such a reopening. The protocol core then stops before it has seen the handshake.
-  const { priest } = follower
+  const priest = follower.priest as unknown as {
+    readonly member: unknown
+    peerMet(...args: unknown[]): void
+    reopenLedger(member: unknown): void
+  }
   const peerMet = priest.peerMet.bind(priest)
   priest.peerMet = (...args) => {
     priest.peerMet = peerMet
