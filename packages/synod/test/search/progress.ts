@@ -1,4 +1,4 @@
-import { holdsDecree, legislatorText } from '../../src/index.js'
+import { holdsDecree, legislatorText, type Seat } from '../../src/index.js'
 import type { Priest } from './priest.js'
 import type { ActKind } from './schedule.js'
 import type { World } from './world.js'
@@ -62,7 +62,7 @@ class Calm {
   /** A priest in doubt needs a new ledger, and one with an older program an upgrade. One may also leave only now. */
   private restart(): void {
     for (const priest of this.present) {
-      if (priest.isInDoubt || priest.latestLevel < this.world.setup.latestLevel)
+      if (priest.isInDoubt || priest.latestLevel < this.world.setup.latestLevel || this.needsRestartToRecover(priest))
         priest.stop(priest.ledger.unsynced.length)
       if (!priest.isRunning) this.act('start', priest)
     }
@@ -125,22 +125,40 @@ class Calm {
    */
   private hasMajority(): boolean {
     const { watcher, setup } = this.world
-    const { present } = this
-    let first = 1
-    while (watcher.passed.has(first) && present.some(({ ledger }) => holdsDecree(ledger.state, first))) first += 1
-    for (let number = first; number < first + setup.alpha; number++) {
-      const roll = watcher.rollOf(number)
-      const able = present.filter(
-        ({ ledger, isInDoubt }) =>
-          !isInDoubt &&
-          roll.some(({ birth }) => birth === ledger.birth) &&
-          !ledger.state.holes.some(({ from, to }) => from <= number && number <= to),
-      )
-      if (2 * able.length <= roll.length) return false
-    }
+    const first = this.firstUnsupplied()
+    for (let number = first; number < first + setup.alpha; number++)
+      if (!this.hasIntactMajority(watcher.rollOf(number), number)) return false
     return true
   }
+
+  /**
+   * A priest whose ledger loses a decree while it runs gives way only to a majority of the current roll. If a change of
+   * the roll has left no such majority, only a restart makes it recover the decree from the votes of the old roll.
+   */
+  private needsRestartToRecover(priest: Priest): boolean {
+    if (priest.ledger.state.holes.length === 0) return false
+    const { watcher } = this.world
+    const first = this.firstUnsupplied()
+    const roll = watcher.rollOf(watcher.latestLaw.decrees.length + 1)
+    return hasLost(priest, first) && priest.core.heldTo >= first && !this.hasIntactMajority(roll, first)
+  }
+
+  private firstUnsupplied(): number {
+    const { passed } = this.world.watcher
+    let first = 1
+    while (passed.has(first) && this.present.some(({ ledger }) => holdsDecree(ledger.state, first))) first += 1
+    return first
+  }
+
+  private hasIntactMajority(roll: readonly Seat[], number: number): boolean {
+    const isSeated = ({ ledger }: Priest) => roll.some(({ birth }) => birth === ledger.birth)
+    const able = this.present.filter((priest) => !priest.isInDoubt && isSeated(priest) && !hasLost(priest, number))
+    return 2 * able.length > roll.length
+  }
 }
+
+const hasLost = ({ ledger }: Priest, number: number): boolean =>
+  ledger.state.holes.some(({ from, to }) => from <= number && number <= to)
 
 const standingOf = ({ core, role }: Priest): string =>
   `${legislatorText(core.me)} holds ${core.heldTo}, as a ${role}${core.learnerReason === null ? '' : ` (${core.learnerReason})`}`
