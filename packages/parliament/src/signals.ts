@@ -1,6 +1,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { constants } from 'node:os'
 import { basename } from 'node:path'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -93,6 +94,19 @@ export function leaveWithNpm(): void {
  * again. A shell does the same with SIGHUP.
  */
 export const REPEAT_MS = 500
+
+/** How late our own signal may be if a child has caught it. This is short, since every failure of a child costs it. */
+const CAUGHT_MS = 25
+
+/**
+ * Waits briefly after a child has failed. A terminal or a service manager may have signalled both the child and this
+ * process, and the child's exit can be handled first. The wait is longer if the exit code names such a signal.
+ */
+export async function waitForSameSignal(exit: number): Promise<void> {
+  await sleep(SIGNALS.some((signal) => exit === 128 + constants.signals[signal]) ? REPEAT_MS : CAUGHT_MS)
+  // Node runs timers before signal handlers, so a signal that came during a pause of this process is handled only now.
+  await nextTurn()
+}
 
 /**
  * Calls `act` for each signal, with the count so far and its name. Duplicates within `REPEAT_MS` are ignored.

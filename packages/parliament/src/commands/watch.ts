@@ -10,7 +10,7 @@ import { KnownKeys } from '../running/known-keys.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { decreeOrCursor, keyArgument, path } from '../settings/value-parsers.js'
-import { hangupsSurvived, hasTerminal } from '../signals.js'
+import { hangupsSurvived, hasTerminal, waitForSameSignal } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
@@ -133,13 +133,14 @@ async function runForEach(
       }
       if (!known.isNews(event)) continue
       // Under `nohup`, a closing terminal interrupts the command but not us. Repeat that run, or its event is lost.
-      for (let hangups = -1; hangups < hangupsSurvived(); ) {
+      for (let hangups = -1; hangups < hangupsSurvived() && !signal.aborted; ) {
         hangups = hangupsSurvived()
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
         if (exit === 0 || signal.aborted) break
         process.stderr.write(
           `parliament: ${shown(program[0] ?? '')} ended with exit code ${exit} for decree ${event.decree}\n`,
         )
+        await waitForSameSignal(exit)
       }
       input = []
     }

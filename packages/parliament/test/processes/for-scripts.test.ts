@@ -207,3 +207,16 @@ test('watch under nohup repeats a run that the closing terminal has killed, befo
     process.kill(Number(pid), 'SIGTERM')
   }
 })
+
+// A terminal signals the command and `watch` alike, and `watch` may see the command end before its own signal.
+test.each([
+  ['INT', 130],
+  ['TERM', 143],
+  ['TERM', 129],
+])('watch keeps its cursor if SIG%s reaches it just after the command has ended with %d', async (name, code) => {
+  const job = `(sleep 0.1; kill -${name} $PPID) & exit ${code}`
+  writeFileSync(terminal.path(name), '')
+  const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', name, '--', 'sh', '-c', job])
+  expect(readFileSync(terminal.path(name), 'utf8').trim()).toBe('')
+  expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining(`exit code ${code}`) })
+})
