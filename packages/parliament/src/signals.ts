@@ -39,6 +39,9 @@ export function hasTerminal(): boolean {
 /** Whether the process goes on when its terminal closes. */
 let outlivesTerminal = false
 
+/** Whether a helper process needs a session of its own, so that a closing terminal does not end it before this one. */
+export const detachesHelpers = (): boolean => outlivesTerminal
+
 /**
  * Keeps a process that was started with `nohup` running when its terminal closes. nohup sets SIGHUP to be ignored, but
  * Node resets that at startup. So we infer nohup: there is a terminal, but stdin, stdout and stderr are all redirected.
@@ -95,15 +98,19 @@ export function leaveWithNpm(): void {
  */
 export const REPEAT_MS = 500
 
-/** How late our own signal may be if a child has caught it. This is short, since every failure of a child costs it. */
-const CAUGHT_MS = 25
+/**
+ * How late our own signal may be if a child has caught it, and has then failed or succeeded. These times are short,
+ * since every such exit of a child costs them.
+ */
+const CAUGHT_MS = { failure: 25, success: 1 } as const
 
 /**
- * Waits briefly after a child has failed. A terminal or a service manager may have signalled both the child and this
+ * Waits briefly after a child has ended. A terminal or a service manager may have signalled both the child and this
  * process, and the child's exit can be handled first. The wait is longer if the exit code names such a signal.
  */
 export async function waitForSameSignal(exit: number): Promise<void> {
-  await sleep(SIGNALS.some((signal) => exit === 128 + constants.signals[signal]) ? REPEAT_MS : CAUGHT_MS)
+  const namesSignal = SIGNALS.some((signal) => exit === 128 + constants.signals[signal])
+  await sleep(namesSignal ? REPEAT_MS : exit === 0 ? CAUGHT_MS.success : CAUGHT_MS.failure)
   // Node runs timers before signal handlers, so a signal that came during a pause of this process is handled only now.
   await nextTurn()
 }

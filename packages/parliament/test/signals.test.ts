@@ -55,6 +55,7 @@ test('the same order again is an echo for a moment, and then another one', () =>
 
 // The final turn of the event loop handles a signal that came while the process was paused.
 test.each([
+  [0, 1],
   [1, 25],
   [137, 25],
   [129, 500],

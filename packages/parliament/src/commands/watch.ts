@@ -136,11 +136,13 @@ async function runForEach(
       for (let hangups = -1; hangups < hangupsSurvived() && !signal.aborted; ) {
         hangups = hangupsSurvived()
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
-        if (exit === 0 || signal.aborted) break
-        process.stderr.write(
-          `parliament: ${shown(program[0] ?? '')} ended with exit code ${exit} for decree ${event.decree}\n`,
-        )
+        if (signal.aborted) break
+        if (exit !== 0)
+          process.stderr.write(
+            `parliament: ${shown(program[0] ?? '')} ended with exit code ${exit} for decree ${event.decree}\n`,
+          )
         await waitForSameSignal(exit)
+        if (exit === 0) break
       }
       input = []
     }

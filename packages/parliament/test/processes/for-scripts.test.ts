@@ -220,3 +220,19 @@ test.each([
   expect(readFileSync(terminal.path(name), 'utf8').trim()).toBe('')
   expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining(`exit code ${code}`) })
 })
+
+test('watch keeps its cursor if its signal is handled in the turn after the command has ended with 0', async () => {
+  const lateSignal = `
+    const { ChildProcess } = require('node:child_process')
+    const { emit } = ChildProcess.prototype
+    ChildProcess.prototype.emit = function (event, ...rest) {
+      if (event === 'exit' && this.spawnfile === 'true') setImmediate(() => process.kill(process.pid, 'SIGTERM'))
+      return emit.call(this, event, ...rest)
+    }`
+  writeFileSync(terminal.path('late-signal.cjs'), lateSignal)
+  writeFileSync(terminal.path('zero'), '')
+  const env = { NODE_OPTIONS: `--require ${terminal.path('late-signal.cjs')}` }
+  const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', 'zero', '--', 'true'], { env })
+  expect(readFileSync(terminal.path('zero'), 'utf8').trim()).toBe('')
+  expect(ended.code).toBe(0)
+})

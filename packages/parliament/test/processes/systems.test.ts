@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../../../testing/eventually.js'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
 import { kill, Terminal } from './terminal.js'
@@ -57,6 +58,34 @@ test('what was started with nohup goes on when its terminal closes, and ends whe
     expect(await terminal.run(['decree', 'put', 'x', '-', ...at], { input: value })).toMatchObject({ code: 0 })
   process.kill(record().pid, 'SIGTERM')
   await eventually('the end of god', () => (record().pid === null ? true : null))
+})
+
+/** Holds up a helper process of the command until the file `go` exists. */
+const HOLD_UP = `
+const fs = require('node:fs')
+if (/(try-law|worker)\\.js$/.test(process.argv[1])) {
+  fs.writeFileSync('held', '')
+  for (let left = 600; left > 0 && !fs.existsSync('go'); left--)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+}
+`
+
+test.each([
+  ['up', `--priests 1 --port 0 --law "${ROOT}/testing/law/bytes-bank.js"`, 'is ready'],
+  ['simulate', '--seeds 2 --jobs 1 --programs', 'all clean'],
+])('under nohup, a helper process of %s goes on when the terminal closes', async (command, flags, success) => {
+  writeFileSync(terminal.path('hold-up.cjs'), HOLD_UP)
+  const line = `NODE_OPTIONS="-r ./hold-up.cjs" nohup "$NODE" "$PROGRAM" ${command} ${flags} >log 2>&1 & wait`
+  const script = terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` })
+  await eventually('the helper', () => existsSync(terminal.path('held')) || null)
+  script.kill('SIGKILL')
+  await script.ended
+  // Give the system time to send SIGHUP.
+  await sleep(200)
+  writeFileSync(terminal.path('go'), '')
+  const log = () => readFileSync(terminal.path('log'), 'utf8')
+  await eventually('a result', () => log().includes(success) || log().includes('SIGHUP') || null)
+  expect(log()).not.toContain('SIGHUP')
 })
 
 test('a parliament that was started with npx ends when npx is killed', async () => {
