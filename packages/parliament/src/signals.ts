@@ -39,8 +39,12 @@ export function hasTerminal(): boolean {
 /** Whether the process goes on when its terminal closes. */
 let outlivesTerminal = false
 
-/** Whether a helper process needs a session of its own, so that a closing terminal does not end it before this one. */
-export const detachesHelpers = (): boolean => outlivesTerminal
+/**
+ * Returns the flags for Node that let a helper process outlive the terminal if this process does. They take effect once
+ * Node has started. A session of its own would also keep Ctrl-C from the helper.
+ */
+export const helperFlags = (): string[] =>
+  outlivesTerminal ? ['--import=data:text/javascript,process.on("SIGHUP",()=>{})'] : []
 
 /**
  * Keeps a process that was started with `nohup` running when its terminal closes. nohup sets SIGHUP to be ignored, but

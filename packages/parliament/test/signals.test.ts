@@ -1,4 +1,4 @@
-import { onSignals, REPEAT_MS, waitForSameSignal } from '../src/signals.js'
+import { helperFlags, onSignals, REPEAT_MS, waitForSameSignal } from '../src/signals.js'
 
 /** The start and end of each wait. Jest's fake timers do not replace `node:timers/promises`. */
 const waits: string[] = []
@@ -65,4 +65,8 @@ test.each([
   waits.length = 0
   await waitForSameSignal(exit)
   expect(waits).toEqual([`start ${ms}`, `end ${ms}`, 'start turn', 'end turn'])
+})
+
+test('without nohup, a helper process ends with the terminal', () => {
+  expect(helperFlags()).toEqual([])
 })

@@ -13,8 +13,8 @@ export interface ManyOptions {
   readonly programs?: boolean | undefined
   /** The number of worker processes. */
   readonly jobs: number
-  /** Whether the workers get sessions of their own, where no signal from the terminal reaches them. */
-  readonly detached?: boolean
+  /** Flags for the Node of each worker. Default: none. */
+  readonly execArgv?: string[]
   /** Called with the outcome of each run as it ends, in no fixed order. */
   readonly onOutcome: (outcome: Outcome) => void
 }
@@ -45,12 +45,11 @@ export async function simulateMany(options: ManyOptions): Promise<void> {
   await Promise.all(Array.from({ length: Math.min(options.jobs, options.seeds) }, () => work(take, options)))
 }
 
-async function work(take: () => number | null, { onOutcome, programs, detached }: ManyOptions): Promise<void> {
+async function work(take: () => number | null, { onOutcome, programs, execArgv = [] }: ManyOptions): Promise<void> {
   let worker: ChildProcess | null = null
   for (let seed = take(); seed !== null; seed = take()) {
     worker ??= fork(WORKER, programs ? ['programs'] : [], {
-      detached,
-      execArgv: [],
+      execArgv,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     const result = await runIn(worker, seed)

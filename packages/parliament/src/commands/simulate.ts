@@ -14,7 +14,7 @@ import { command } from '../define-command.js'
 import { print } from '../output/print-and-exit-codes.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { wholeNumber } from '../settings/value-parsers.js'
-import { detachesHelpers } from '../signals.js'
+import { helperFlags } from '../signals.js'
 
 const settings = {
   seed: value('the seed, or the first of several', wholeNumber(0, Number.MAX_SAFE_INTEGER), {
@@ -57,7 +57,7 @@ async function many(seeds: Omit<ManyOptions, 'onOutcome'>, verbose: boolean, jso
   const began = performance.now()
   await simulateMany({
     ...seeds,
-    detached: detachesHelpers(),
+    execArgv: helperFlags(),
     onOutcome: (outcome) => {
       tally.add(outcome)
       if (verbose) printToStderr(outcomeText(outcome))

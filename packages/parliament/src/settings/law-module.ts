@@ -9,7 +9,7 @@ import { lawObjection } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { programPath } from '../programs.js'
-import { detachesHelpers } from '../signals.js'
+import { helperFlags } from '../signals.js'
 import { lendPackageTo } from './own-package.js'
 
 /**
@@ -49,8 +49,7 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
 export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise<boolean> {
   const path = resolve(file)
   // The child ends when its stdin closes, so it does not outlive this process.
-  const child = spawn(process.execPath, [programPath('try-law'), path], {
-    detached: detachesHelpers(),
+  const child = spawn(process.execPath, [...helperFlags(), programPath('try-law'), path], {
     stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
   })
   let answer = ''

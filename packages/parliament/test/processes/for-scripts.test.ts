@@ -192,20 +192,41 @@ describe('a law of the user', () => {
   })
 })
 
-test('watch under nohup repeats a run that the closing terminal has killed, before its cursor moves', async () => {
-  const read = (name: string) => readFileSync(terminal.path(name), 'utf8')
-  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; grep -q entries && echo done'
+/**
+ * Runs a job for `watch` under nohup, and closes the terminal once the job has logged "$PPID began".
+ * @returns the log, once `watch` has saved a cursor
+ */
+async function hangUpOn(job: string): Promise<string> {
+  const read = (name: string) => readFileSync(terminal.path(name), 'utf8').trim()
   for (const [name, text] of Object.entries({ log: '', cursor: '', job })) writeFileSync(terminal.path(name), text)
   const line = `nohup "$NODE" "$PROGRAM" watch k ${at.join(' ')} --cursor-file cursor -- sh job >>log 2>&1 & wait`
   const script = terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` })
   const [, pid] = await eventually('the first run', () => /(\d+) began/.exec(read('log')))
   try {
     script.kill('SIGKILL')
-    await eventually('a cursor', () => read('cursor').trim() || null)
-    expect(read('log')).toContain('done')
+    await eventually('a cursor', () => read('cursor') || null)
+    return read('log')
   } finally {
     process.kill(Number(pid), 'SIGTERM')
   }
+}
+
+test('watch under nohup repeats a run that the closing terminal has killed, before its cursor moves', async () => {
+  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; grep -q entries && echo done'
+  expect(await hangUpOn(job)).toContain('done')
+})
+
+test('watch under nohup does not repeat a run that outlasts the closing terminal and succeeds', async () => {
+  const job = 'trap "" HUP; echo "$PPID began"; while true 2>/dev/null </dev/tty; do sleep 0.05; done; sleep 0.2'
+  expect((await hangUpOn(job)).match(/began/g)).toHaveLength(1)
+})
+
+test('watch does not begin to repeat a run once it has been told to end', async () => {
+  // The SIGHUP makes `watch` repeat the run, since it has a terminal but does not use it, as under nohup.
+  writeFileSync(terminal.path('hup'), 'echo ran; kill -HUP $PPID; (sleep 0.1; kill -TERM $PPID) & exit 129')
+  const line = `"$NODE" "$PROGRAM" watch k ${at.join(' ')} -- sh hup </dev/null >runs 2>&1`
+  await terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` }).ended
+  expect(readFileSync(terminal.path('runs'), 'utf8').match(/^ran$/gm)).toHaveLength(1)
 })
 
 // A terminal signals the command and `watch` alike, and `watch` may see the command end before its own signal.
@@ -234,5 +255,5 @@ test('watch keeps its cursor if its signal is handled in the turn after the comm
   const env = { NODE_OPTIONS: `--require ${terminal.path('late-signal.cjs')}` }
   const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', 'zero', '--', 'true'], { env })
   expect(readFileSync(terminal.path('zero'), 'utf8').trim()).toBe('')
-  expect(ended.code).toBe(0)
+  expect(ended).toMatchObject({ code: 0, stderr: '' })
 })

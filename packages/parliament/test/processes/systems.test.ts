@@ -60,22 +60,30 @@ test('what was started with nohup goes on when its terminal closes, and ends whe
   await eventually('the end of god', () => (record().pid === null ? true : null))
 })
 
-/** Holds up a helper process of the command until the file `go` exists. */
+/** Holds up a worker of `simulate` at its first message, or whoever calls the export, until the file `go` exists. */
 const HOLD_UP = `
 const fs = require('node:fs')
-if (/(try-law|worker)\\.js$/.test(process.argv[1])) {
+module.exports = () => {
   fs.writeFileSync('held', '')
   for (let left = 600; left > 0 && !fs.existsSync('go'); left--)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
 }
+const { send } = process
+if (send) process.send = (...words) => (module.exports(), send.apply(process, words))
+`
+const HELD_LAW = `
+import holdUp from './hold-up.cjs'
+export { default } from '${ROOT}/testing/law/bytes-bank.js'
+holdUp()
 `
 
 test.each([
-  ['up', `--priests 1 --port 0 --law "${ROOT}/testing/law/bytes-bank.js"`, 'is ready'],
+  ['up', '--priests 1 --port 0 --law law.mjs', 'is ready'],
   ['simulate', '--seeds 2 --jobs 1 --programs', 'all clean'],
 ])('under nohup, a helper process of %s goes on when the terminal closes', async (command, flags, success) => {
   writeFileSync(terminal.path('hold-up.cjs'), HOLD_UP)
-  const line = `NODE_OPTIONS="-r ./hold-up.cjs" nohup "$NODE" "$PROGRAM" ${command} ${flags} >log 2>&1 & wait`
+  writeFileSync(terminal.path('law.mjs'), HELD_LAW)
+  const line = `NODE_OPTIONS="-r $PWD/hold-up.cjs" nohup "$NODE" "$PROGRAM" ${command} ${flags} >log 2>&1 & wait`
   const script = terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` })
   await eventually('the helper', () => existsSync(terminal.path('held')) || null)
   script.kill('SIGKILL')
