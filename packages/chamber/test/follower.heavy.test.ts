@@ -191,6 +191,9 @@ describe('when the others have elected a successor', () => {
       (name) => (name === 'alpha' ? ALPHA_PRESIDES : BETA_PRESIDES),
       async (follower) => {
         await eventually('both preside', () => presidents(follower).length === 2)
+        // Only an answer that comes after beta's report shows that alpha is cut off, and the first may come before it.
+        const first = follower.priests[0]?.status
+        await eventually('alpha answers again', () => follower.priests[0]?.status !== first)
         for (let look = 0; look < 30; look++) {
           expect(presidents(follower)).toEqual(['alpha', 'beta'])
           await sleep(50)
