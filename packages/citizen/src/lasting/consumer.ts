@@ -24,7 +24,7 @@ import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from '
 import type { Load } from './batch-size.js'
 import { CursorTransaction, type Term } from './cursor-transaction.js'
 import { type Verdict, verdictOn } from './failed-batch.js'
-import { gapError } from './gap.js'
+import { gapError, watchAfter } from './gap.js'
 import type { Job } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
@@ -73,7 +73,7 @@ export class Consumer {
   async run(): Promise<void> {
     const { parts, order, limits } = this.#term
     const { cursor: after, count } = await this.#begin()
-    const backlog = new Backlog(parts.watches.watch(order.topic, { after, signal: limits.signal }), count)
+    const backlog = new Backlog(watchAfter(parts, order, after, limits), count)
     try {
       let pieces: (readonly Entry[])[] = []
       for (let event = await backlog.first(); event !== null && !limits.signal.aborted; event = await backlog.first()) {

@@ -35,15 +35,29 @@ export async function untilNoGap(parts: Parts, order: Order, stored: string, lim
   }
 }
 
-async function hasGap({ calls, search, watches }: Parts, { topic }: Order, cursor: string, limits: Limits) {
+async function hasGap(parts: Parts, order: Order, cursor: string, limits: Limits): Promise<boolean> {
+  const { lastSeen } = parts.search
   const { parliament = null, decree = null } = placeOf(cursor) ?? {}
   if (decree === null) return true
-  const isOurs = parliament === null || parliament === search.lastSeen.parliament
-  if (isOurs && ((await calls.status(limits)).historyFrom ?? 0) <= decree + 1) return false
-  // This priest's history does not go back to the cursor, but another's may. A watch asks them all, and starts with the
-  // full state only if none has the changes.
-  for await (const { kind } of watches.watch(topic, { after: cursor, signal: limits.signal })) return kind === 'state'
+  if (parliament === null || parliament === lastSeen.parliament) {
+    const seen = lastSeen.decree
+    const { applied, historyFrom = 0 } = await parts.calls.status(limits)
+    // A priest that lags or is still opening its ledger also gives a status, but may not know of the gap yet.
+    if (applied >= seen && historyFrom <= decree + 1) return false
+  }
+  // This priest may lack the changes, but another may have them. A watch asks them all, and starts with the full state
+  // only if none has the changes.
+  for await (const { kind } of watchAfter(parts, order, cursor, limits)) return kind === 'state'
   return false
+}
+
+/**
+ * Watches a consumer's keys from a cursor on. The consumer's deadline can only lengthen the citizen's, since it may
+ * have been chosen for transactions, and a priest can need longer to read its history.
+ */
+export function watchAfter({ calls, watches }: Parts, { topic }: Order, after: string, limits: Limits) {
+  const deadlineMs = Math.max(calls.deadlineMs(), calls.deadlineMs(limits.deadlineMs))
+  return watches.watch(topic, { after, signal: limits.signal, deadlineMs })
 }
 
 export const gapError = (name: string): ParliamentError =>

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Citizen, ConsumeOptions, WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, putBody } from '@paxon/law'
+import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
@@ -354,6 +355,59 @@ test.each([null, 3, 4, 5, 6])('a consumer at a gap is not ready, with an outage 
   expect(await soon(endings)).toMatchObject([gone, gone])
 })
 
+/** Calls `act` as the next request for a priest's status starts or ends, which is a consumer's check for a gap. */
+function atGapCheck(act: () => void, moment: 'start' | 'end' = 'start'): void {
+  const listener = (call: unknown) => {
+    if (Object(call).kind !== 'status') return
+    unsubscribe(`paxon:call:${moment}`, listener)
+    act()
+  }
+  subscribe(`paxon:call:${moment}`, listener)
+}
+
+test.each([
+  ['is not ready at a gap', true, { status: 'rejected', reason: { code: 'STATE_GONE' } }],
+  ['becomes ready without a gap', false, { status: 'fulfilled' }],
+])('a consumer whose priest is still opening its ledger %s', async (_, hasGap, ending) => {
+  const { island, alpha, citizen, soon, write, restart, cursor } = await setUp()
+  await soon(citizen.put('consumer', cursor))
+  await write(hasGap ? 45 : 0)
+  await island.pass(500)
+  await restart(alpha, () => filesOf(alpha, 'notes').map((file) => alpha.disk.remove(file)))
+  atGapCheck(() => {
+    alpha.kill()
+    alpha.syncMs = () => 100
+    island.clock.after(2_000, () => void alpha.start(OFTEN))
+  })
+  const consuming = citizen.consume('consumer', { key: 'k' }, () => {}, { onError() {} })
+  consuming.catch(() => {})
+  expect(await soon(Promise.allSettled([consuming.ready]))).toMatchObject([ending])
+  citizen.close()
+})
+
+test('a consumer is not ready at a gap that its lagging priest does not know of yet', async () => {
+  const options = { ...OFTEN, history: 0 }
+  const { island, citizen, soon, write, cursor } = await setUp(options, ALL)
+  await soon(citizen.put('consumer', cursor))
+  await island.pass(500)
+  const gamma = island.host('gamma')
+  gamma.kill()
+  for (let round = 0; round < 4; round++) {
+    await write(60, 20_000)
+    await island.pass(15_000)
+  }
+  atGapCheck(() => {
+    for (const host of [island.host('alpha'), island.host('beta')]) {
+      host.kill()
+      island.clock.after(8_000, () => void host.start(options))
+    }
+    island.clock.after(2_000, () => void gamma.start(options))
+  })
+  const consuming = citizen.consume('consumer', { key: 'k' }, () => {}, { onError() {} })
+  const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
+  expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
+})
+
 type OnGap = NonNullable<ConsumeOptions['onGap']>
 
 /** Stores a consumer's cursor. Only gamma has the 30 changes after it, and gamma is down. */
@@ -517,4 +571,37 @@ test('a consumer that is stopped during its gap check makes no further calls', a
   await island.pass(1_000)
   unsubscribe('paxon:call:start', started)
   expect(started).not.toHaveBeenCalled()
+})
+
+describe('a consumer whose priest lacks changes that another has', () => {
+  /** Starts a standby whose round trips take 200 ms from the end of its request for a status on. */
+  async function setUpFar(ofCitizen: number, deadlineMs: number) {
+    const { island, citizen, soon, restart } = await setUpGap()
+    await restart(island.host('gamma'))
+    const lock = await soon(citizen.acquire('consumer'))
+    const network = new MemoryNetwork(island.hub, 'far')
+    const far = citizenOf(island, ['alpha'], { deadlineMs: ofCitizen, learn: true, network })
+    await soon(far.get('k'))
+    atGapCheck(() => {
+      island.delayMs = (from, to) => (from === 'far' || to === 'far' ? 100 : 0)
+    }, 'end')
+    const handle = jest.fn()
+    const { ready } = far.consume('consumer', { key: 'k' }, handle, { deadlineMs, onError() {} })
+    return { island, soon, lock, far, handle, ready: Promise.resolve(ready) }
+  }
+
+  test("becomes ready and handles them over a link too slow for the citizen's deadline", async () => {
+    const { island, soon, lock, far, handle, ready } = await setUpFar(150, 5_000)
+    await soon(ready)
+    await soon(lock.release())
+    await island.pass(10_000)
+    expect(handle).toHaveBeenCalled()
+    far.close()
+  })
+
+  test('becomes ready although its watch takes longer than its own deadline', async () => {
+    const { soon, far, ready } = await setUpFar(5_000, 150)
+    await expect(soon(ready)).resolves.toBeUndefined()
+    far.close()
+  })
 })
