@@ -307,3 +307,16 @@ test('up says that a law is still loading; killed, it leaves no process behind t
   await ended
   await haveEnded([Number(readFileSync(loads, 'utf8'))])
 })
+
+test('up that is killed while a law loops leaves no process behind', async () => {
+  const law = `import { writeFileSync } from 'node:fs'
+    writeFileSync('loops', String(process.pid))
+    for (const end = Date.now() + 60_000; Date.now() < end; );`
+  writeFileSync(terminal.path('loop.mjs'), law)
+  const { child, ended } = terminal.start(['up', '--law', 'loop.mjs', '--port', '0'])
+  const loops = terminal.path('loops')
+  const pid = await eventually('the loop', () => (existsSync(loops) && Number(readFileSync(loops, 'utf8'))) || null)
+  child.kill('SIGKILL')
+  await ended
+  await haveEnded([pid])
+})
