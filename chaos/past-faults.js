@@ -556,6 +556,14 @@ export const PAST_FAULTS = [
     edit: ['packages/citizen/src/lasting/gap.ts', 'retrying(parts, limits, () => hasGap(', '(hasGap('],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'a consumer at a gap is not ready'],
   },
+  // A consumer became ready at a gap, because it trusted the status of a priest that lagged.
+  {
+    name: 'ready-at-lagging-priest',
+    fix: '13b724f6',
+    harm: 'wrong answer',
+    edit: ['packages/citizen/src/lasting/gap.ts', 'applied >= seen &&', 'applied + seen >= 0 &&'],
+    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'its lagging priest does not know of'],
+  },
   // A consumer moved its cursor back after `onGap` threw, lost the answer and its lock, and counted changes twice.
   {
     name: 'unanswered-move-back',
