@@ -310,6 +310,7 @@ test('up says that a law is still loading; killed, it leaves no process behind t
 
 test('up that is killed while a law loops leaves no process behind', async () => {
   const law = `import { writeFileSync } from 'node:fs'
+    process.on('SIGTERM', () => {})
     writeFileSync('loops', String(process.pid))
     for (const end = Date.now() + 60_000; Date.now() < end; );`
   writeFileSync(terminal.path('loop.mjs'), law)
