@@ -6,7 +6,10 @@ import { lawFrom } from './settings/law-module.js'
 // The child process in which `checkLaw` loads a law. It writes its result to file descriptor 3, since the law may print
 // to stdout and stderr.
 const ANSWER_FD = 3
-/** Runs in a thread, and kills this process a second after its stdin has closed, in case the law never yields. */
+/**
+ * A law that loops keeps the main thread from noticing that stdin has closed. So this code runs in another thread, and
+ * kills the process. It waits a second first, so that a normal exit can run the law's exit handlers.
+ */
 const LAST_RESORT = `
   const kill = () => process.kill(process.pid, 'SIGKILL')
   new (require('node:net').Socket)({ fd: 0 }).on('close', () => setTimeout(kill, 1000)).resume()`

@@ -52,8 +52,8 @@ async function hasGap(parts: Parts, order: Order, cursor: string, limits: Limits
 }
 
 /**
- * Watches a consumer's keys from a cursor on. The consumer's deadline can only lengthen the citizen's, since it may
- * have been chosen for transactions, and a priest can need longer to read its history.
+ * Watches a consumer's keys from a cursor on, with the longer of the consumer's and the citizen's deadlines. A short
+ * deadline that suits the consumer's transactions may not give a priest enough time to read its history.
  */
 export function watchAfter({ calls, watches }: Parts, { topic }: Order, after: string, limits: Limits) {
   const deadlineMs = Math.max(calls.deadlineMs(), calls.deadlineMs(limits.deadlineMs))
