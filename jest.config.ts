@@ -39,7 +39,7 @@ export const CHOSEN = {
 }
 
 const ANYWHERE = '{packages/*/test,checks}/**'
-const SLOW_FOLDERS = 'packages/*/test/{load,seeds,processes,browser,upgrades}/**/*'
+const SLOW_FOLDERS = 'packages/*/test/{load,seeds,processes,browser}/**/*'
 
 /** Each suite has the files that match its patterns, and those of no suite above it. */
 const SUITES = {

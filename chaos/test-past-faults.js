@@ -19,7 +19,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url))
 /** The parts of the gate. Each suite of jest runs in the part of its name. */
 const GATE = /^gate='(.*)'$/m.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8'))[1].split(' ')
 /** These tests run the bundles. The others read the sources. */
-const NEEDS_BUILD = /^packages\/(?:parliament|chamber)\/test\/(?:processes|browser|upgrades)\//
+const NEEDS_BUILD = /^packages\/(?:parliament|chamber)\/test\/(?:processes|browser)\//
 
 const { values, positionals: names } = parseArgs({ options: { rules: { type: 'boolean' } }, allowPositionals: true })
 const [script, table] = values.rules

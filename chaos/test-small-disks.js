@@ -1,15 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, statfsSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { eventually } from '../testing/eventually.js'
 import { Cluster } from '../testing/processes/cluster.js'
-import { THIS_BUILD } from '../testing/processes/releases.js'
 
 /**
- * Rewrites one value of 1 MiB at three priests of `serve` whose disks have 600 MiB. Priests of 0.7.0 fill them, and are
- * upgraded. Then `--writes N` more must pass, 3,000 by default, while one priest is off twice and comes back. The disks
- * are in memory, in a mount namespace of this test, and take up to 1.8 GB. Without namespaces it exits with 77, which
- * `.ci/run` counts as skipped.
+ * Rewrites one value of 1 MiB at three priests of `serve` whose disks have 600 MiB. `--writes N` must pass, 3,000 by
+ * default, while one priest is off twice and comes back. The disks are in memory, in a mount namespace of this test,
+ * and take up to 1.8 GB. Without namespaces it exits with 77, which `.ci/run` counts as skipped.
  */
 const { values } = parseArgs({
   options: { writes: { type: 'string', default: '3000' }, 'has-namespace': { type: 'boolean' } },
@@ -26,7 +23,7 @@ if (!values['has-namespace']) {
 const MIB = 2 ** 20
 const DISK_MIB = 600
 const RETURN_MS = 120_000
-const parliament = new Cluster({ release: '0.7.0', deadlineMs: RETURN_MS })
+const parliament = new Cluster({ deadlineMs: RETURN_MS })
 const mounted = []
 let written = 0
 
@@ -48,25 +45,9 @@ async function rewrite(citizen, times) {
   return most
 }
 
-async function upgrade(name) {
-  await parliament.stopPriest(name)
-  parliament.startPriest(name, { release: THIS_BUILD })
-  await parliament.becomes(name, 'has room', () => usedMiB(name) < DISK_MIB / 2)
-}
-
-async function fillAndUpgrade(citizen) {
-  const refusal = await rewrite(citizen, DISK_MIB).catch((error) => error)
-  if (refusal.code !== 'DISK_FULL') throw new Error(`0.7.0 has not filled the disks: ${refusal}`)
-  console.log(`0.7.0 refuses write ${written + 1}, with ${parliament.names.map(usedMiB).join(', ')} MiB in use`)
-  for (const name of ['alpha', 'beta']) await upgrade(name)
-  await eventually('a write after the upgrade', () => citizen.put('small', '').catch(() => null))
-  console.log('writes pass again once a majority is upgraded')
-  await upgrade('gamma')
-}
-
 /** Gamma must have the value itself, and its vote must count. */
-async function comeBack(citizen, release) {
-  parliament.startPriest('gamma', { release })
+async function comeBack(citizen) {
+  parliament.startPriest('gamma')
   await parliament.settled()
   const { value } = await parliament.citizen('gamma').get('state', { level: 'local' })
   if (value !== documentOf(written)) throw new Error(`gamma has write ${Number.parseInt(value, 10)}, not ${written}.`)
@@ -83,18 +64,15 @@ async function run() {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_MIB}m`, 'none', parliament.diskOf(name)])
     mounted.push(parliament.diskOf(name))
   }
-  // Gamma comes back as 0.7.0, which reads no later level.
-  await parliament.start('--hold-level', '8')
+  await parliament.start()
   const citizen = parliament.citizen(undefined, { deadlineMs: 30_000 })
-  await fillAndUpgrade(citizen)
   const third = Math.ceil(Number(values.writes) / 3)
   console.log(`${third} writes with all priests: at most ${await rewrite(citizen, third)} MiB in use`)
-  for (const release of [THIS_BUILD, '0.7.0']) {
+  for (let round = 0; round < 2; round++) {
     await parliament.stopPriest('gamma')
     console.log(`${third} writes while gamma is off: at most ${await rewrite(citizen, third)} MiB in use`)
-    if (release === '0.7.0') execFileSync('mount', ['-o', 'remount,size=10g', 'none', parliament.diskOf('gamma')])
-    await comeBack(citizen, release)
-    console.log(`gamma is back${release === '0.7.0' ? ' as 0.7.0, on a large disk' : ''}`)
+    await comeBack(citizen)
+    console.log('gamma is back')
   }
 }
 

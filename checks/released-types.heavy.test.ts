@@ -1,16 +1,13 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { LAST } from '../packages/parliament/test/processes/released.js'
 import { programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
 import { writePrograms } from './released-types.js'
 
-/** Programs that compiled against the types of a release compile against those of this build. */
+/** Programs that compiled against the types of the last release compile against those of this build. */
 
 jest.setTimeout(120_000)
-
-const releases = readdirSync(join(THIS_BUILD, 'chaos/released')).flatMap((file) => /^.*(?=-types\.)/.exec(file) ?? [])
-/** Releases up to this one have added required members to interfaces, so only doubles from here on must compile. */
-const WHOLE_DOUBLES_SINCE = '0.11.0'
 
 /** What depends on inference cannot be derived from a declaration. */
 const INFERRED = `
@@ -36,9 +33,9 @@ mkdirSync(cache, { recursive: true })
 const folder = mkdtempSync(join(cache, 'paxon-types-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
-function typesOf(release: string): string {
-  const to = mkdtempSync(join(folder, `${release}-`))
-  unpack(`${release}-types.tar.gz`, to)
+function releasedTypes(): string {
+  const to = mkdtempSync(join(folder, 'released-'))
+  unpack(`${LAST.release}-types.tar.gz`, to)
   return to
 }
 
@@ -79,16 +76,13 @@ test('uses, wrappers, subclasses and test doubles of each public method still co
   const present = join(THIS_BUILD, 'dist/types')
   writeFileSync(join(folder, 'present.ts'), "export * from '../../../dist/types/parliament/library.js'")
   writeFileSync(join(folder, 'inferred.ts'), INFERRED)
-  const programs = releases.flatMap((release) => {
-    const hasWholeDoubles = release.localeCompare(WHOLE_DOUBLES_SINCE, 'en', { numeric: true }) >= 0
-    return writePrograms(typesOf(release), present, { hasWholeDoubles })
-  })
+  const programs = writePrograms(releasedTypes(), present)
   expect(errorsIn([...programs, 'inferred.ts'])).toEqual([])
 })
 
 test('the check finds changes that break programs, and a method that it does not cover', () => {
-  const [released, changed] = [typesOf('0.7.0'), typesOf('0.7.0')]
-  plant(changed, 'citizen/citizen.d.ts', /(consume\(.*Promise<void>);/, '$1 & { ready: Promise<void> };')
+  const [released, changed] = [releasedTypes(), releasedTypes()]
+  plant(changed, 'citizen/citizen.d.ts', /(consume\(.*Consuming);/, '$1 & { done: Promise<void> };')
   plant(changed, 'citizen/citizen.d.ts', 'preside(name: string', "preside(name: 'alpha'")
   plant(changed, 'citizen/keys/put-cas-increment.d.ts', 'readonly by?: number', 'readonly by?: 1')
   plant(changed, 'citizen/locks/lease-renewer.d.ts', 'end(options?: CallOptions): Promise<boolean>;', '')
@@ -105,10 +99,10 @@ test('the check finds changes that break programs, and a method that it does not
 })
 
 test('the check finds a new required member of an interface, and allows an optional one', () => {
-  const [released, changed] = [typesOf(WHOLE_DOUBLES_SINCE), typesOf(WHOLE_DOUBLES_SINCE)]
+  const [released, changed] = [releasedTypes(), releasedTypes()]
   plant(changed, 'citizen/watches/mirror.d.ts', /interface Mirror\b.*\{/, '$& until(): void; perhaps?(): void')
   plant(changed, 'citizen/locks/held-lock.d.ts', /interface HeldLock\b.*\{/, '$& readonly since: Date')
-  const errors = errorsIn(writePrograms(released, changed, { hasWholeDoubles: true }))
+  const errors = errorsIn(writePrograms(released, changed))
   expect(errors).toContainEqual(expect.stringMatching(/^Mirror\.named.*'until'/s))
   expect(errors).toContainEqual(expect.stringMatching(/^HeldLock\.named.*'since'/s))
   expect(errors.filter((error) => !/'until'|'since'/.test(error))).toEqual([])

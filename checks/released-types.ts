@@ -57,10 +57,9 @@ interface Member {
  * builds its own options and reads the fields of results.
  * @param released the folder `dist/types` of the release, which is changed
  * @param present that of the build that the programs import
- * @param options `hasWholeDoubles`: the programs also have a test double of each interface, which lacks later members
  * @returns the files of the programs
  */
-export function writePrograms(released: string, present: string, { hasWholeDoubles = false } = {}): string[] {
+export function writePrograms(released: string, present: string): string[] {
   const entries = readdirSync(join(released, 'parliament/entries')).map((file) => `parliament/entries/${file}`)
   const exported = new Map<Node, Declared & { readonly entry: string }>()
   for (const entry of [...entries, 'parliament/library.d.ts'])
@@ -73,7 +72,7 @@ export function writePrograms(released: string, present: string, { hasWholeDoubl
   const files = subjects.flatMap((subject) =>
     (['named', 'spelt-out'] as const).flatMap((style) => {
       const { name, module, entry } = subject
-      const lines = [...linesFor(subject, style), ...(hasWholeDoubles && style === 'named' ? wholeDouble(subject) : [])]
+      const lines = [...linesFor(subject, style), ...(style === 'named' ? wholeDouble(subject) : [])]
       if (lines.length === 0) return []
       const from = (path: string) => `'./${relative(dirname(module.path), path).replace(/d\.ts$/, 'js')}'`
       const imports = [...new Set(lines.join('\n').match(/\b[A-Z]\w+/g))].flatMap((word) => {

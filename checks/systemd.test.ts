@@ -2,6 +2,7 @@ import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { build, stop } from 'esbuild'
+import { LAST } from '../packages/parliament/test/processes/released.js'
 import { programOf } from '../testing/processes/releases.js'
 import { Sandbox } from './packed/sandbox.js'
 import { VirtualMachine } from './packed/virtual-machine.js'
@@ -15,7 +16,7 @@ const BACKUPS = '/var/lib/parliament-backups'
 const SETTINGS = '/etc/parliament/parliament.env'
 const INSTALLED = '/usr/local/lib/node_modules/paxon'
 /** A release with a lower feature level, so that the upgrade has one to hold. */
-const EARLIER = { release: '0.8.0', level: 8, program: '/opt/earlier.mjs' }
+const EARLIER = { ...LAST, program: '/opt/earlier.mjs' }
 
 function quote(path: string, pattern: RegExp): string[] {
   const found = readFileSync(join(__dirname, '..', path), 'utf8').match(pattern)

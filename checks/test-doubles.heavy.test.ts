@@ -1,13 +1,14 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { LAST } from '../packages/parliament/test/processes/released.js'
 import { programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
 
 /** A new member of an interface would break its test doubles, so new calls belong to classes with private members. */
 
 jest.setTimeout(30_000)
 
-/** It compiles against the types of 0.11.0 and against the present ones. */
+/** It compiles against the types of the last release and against the present ones. */
 const DOUBLES = `
 import type { Citizen, JsonKeys, Mirror } from 'ENTRY'
 declare const anything: any
@@ -50,14 +51,14 @@ citizen.expire('k', {})
 citizen.waitFor({ key: 'k' }, async () => true)
 `
 
-test('the doubles of a mirror and of typed keys from 0.11.0 still compile, and the new calls need no ?.', () => {
+test('the doubles of a mirror and of typed keys still compile, and the new calls need no ?.', () => {
   programOf()
   // There the declarations find the packages that others have written.
   const cache = join(THIS_BUILD, 'node_modules/.cache')
   mkdirSync(cache, { recursive: true })
   const folder = mkdtempSync(join(cache, 'paxon-doubles-'))
   try {
-    unpack('0.11.0-types.tar.gz', folder)
+    unpack(`${LAST.release}-types.tar.gz`, folder)
     const [released, present] = ['./parliament/library.js', '../../../dist/types/parliament/library.js']
     const programs = {
       'released.mts': DOUBLES.replace('ENTRY', released),

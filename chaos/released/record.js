@@ -34,14 +34,14 @@ const VALUES = ['plain', '', 'Παξοί 🏛', 'two\nlines\r\n', '"\\', 'nul\0'
 /** With these options, ledgers are cut after a few thousand decrees. */
 const SMALL = { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64 * 1024 }
 /** The dates of the writes since then must lie between these two. */
-const datesSince = (from) => (level >= 6 ? { from, to: new Date() } : undefined)
+const datesSince = (from) => ({ from, to: new Date() })
 const folder = mkdtempSync(join(tmpdir(), 'record-'))
 const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
 
 try {
   copyPrograms()
   pack(packages, `${release}-packages.tar.gz`)
-  if (level >= 8) pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
+  pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
   if (flags.data) await recordData()
 } finally {
   rmSync(folder, { recursive: true, force: true })
@@ -49,10 +49,8 @@ try {
 
 async function recordData() {
   const expected = await storeKeys()
-  if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
-  if (level >= 6) Object.assign(expected, await storeChangedLaw())
-  if (level >= 7) Object.assign(expected, await storeMigratedLaw())
-  if (level >= 9) Object.assign(expected, await storeAccounts())
+  for (const store of [storeDefinedLaw, storeCharter, storeChangedLaw, storeMigratedLaw, storeAccounts])
+    Object.assign(expected, await store())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
   // Tests draw an authority of their own, since one that was stored would expire.
   pack(data, `${release}-data.tar.gz`, 'lock', 'blank', 'ca.key', 'ca.crt')
@@ -109,7 +107,7 @@ async function writeKeys(citizen, part, keys) {
   keys[`${part}/swapped`] = { value: '2', version }
 }
 
-/** Adds what the levels from 3 on have. The tokens of locks are noted in `tokens`, and limits in `prefixes`. */
+/** Adds leases, locks, counters and limits. The tokens of locks are noted in `tokens`, and limits in `prefixes`. */
 async function writeAll(citizen, part, { keys, tokens, prefixes }) {
   await writeKeys(citizen, part, keys)
   const { decree } = await citizen.transact({ then: [{ put: `${part}/transacted`, value: '3' }] })
@@ -120,7 +118,6 @@ async function writeAll(citizen, part, { keys, tokens, prefixes }) {
     tokens[`${part}/${mode}`] = (await citizen.acquire(`${part}/${mode}`, { ttlMs: DAY_MS, value: 'ada', mode })).token
   keys[`${part}/due`] = { value: '5', version: (await citizen.put(`${part}/due`, '5', { ttlMs: DAY_MS })).version }
   keys[`${part}/counted`] = { value: '1', version: (await citizen.increment(`${part}/counted`)).version }
-  if (level < 5) return
   const prefix = `${part}/full/`
   await citizen.limitPrefix(prefix, 1)
   await assert.rejects(citizen.put(`${prefix}key`, '6'), { code: 'REFUSED_BY_LAW' })

@@ -5,7 +5,7 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { builtProgram } from '../../scripts/build-stamp.cjs'
 
-// A release is the name of an archive in chaos/released, such as `0.6.0`, or the folder of a built clone.
+// A release is the name of an archive in chaos/released, such as `0.14.0`, or the folder of a built clone.
 
 /** The release that is being worked on. */
 export const THIS_BUILD = resolve(fileURLToPath(import.meta.url), '../../..')
@@ -28,9 +28,6 @@ export const clientFileOf = (release = THIS_BUILD) => fileOf(release, 'dist/entr
 /** Its client library. Jest cannot load it. @returns {Promise<typeof import('paxon/client')>} */
 export const libraryOf = (release = THIS_BUILD) => import(pathToFileURL(clientFileOf(release)).href)
 
-/** @param {string} release @param {'packages' | 'data' | 'types'} kind */
-export const isArchived = (release, kind) => existsSync(join(STORED, `${release}-${kind}.tar.gz`))
-
 /** Unpacks one of the archives in chaos/released. @param {string} archive @param {string} to */
 export function unpack(archive, to) {
   mkdirSync(to, { recursive: true })
@@ -38,14 +35,15 @@ export function unpack(archive, to) {
 }
 
 /**
- * Archives and old clones have no bundles.
+ * Archives have no bundles.
  * @param {string} release
  * @param {string} bundle
  * @param {string} inPackages
  */
 function fileOf(release, bundle, inPackages) {
-  if (isArchived(release, 'packages')) return join(packagesOf(`${release}-packages.tar.gz`), inPackages)
-  return resolve(release, existsSync(join(release, 'dist/parliament.js')) ? bundle : join('packages', inPackages))
+  const archive = `${release}-packages.tar.gz`
+  if (existsSync(join(STORED, archive))) return join(packagesOf(archive), inPackages)
+  return resolve(release, bundle)
 }
 
 /** Unpacks the packages at their first use. @param {string} archive */

@@ -5,15 +5,14 @@ import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { programOf } from '../../../../testing/processes/releases.js'
 import { outcomesOf, tried } from './limited-rights.js'
 import { RecordingProxy } from './recording-proxy.js'
-import { releasedService } from './released.js'
+import { LAST, releasedService } from './released.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)
 
-const RELEASE = '0.8.0'
+const RELEASE = LAST.release
 const BILLING = ['billing', '--write', 'billing/', '--read', 'cfg/']
 const FAILED = { code: expect.any(String), message: expect.any(String) }
 const SOON = { deadlineMs: 1_000 }
@@ -108,13 +107,13 @@ test('the life of an account with a released client leaves its secrets in no fil
   expect(having('cfg/').join()).toMatch(/(?=.*alpha\.log)(?=.*disk-of-beta)(?=.*the\.backup)(?=.*restored)/)
 })
 
-test('a rotation beside a priest of 0.9.0 names the job that has left, and is not called unused', async () => {
-  cluster = new Cluster({ hosts: [{}, {}, { release: '0.9.0' }] })
+test('a rotation beside a released priest names the job that has left', async () => {
+  cluster = new Cluster({ hosts: [{}, {}, { release: RELEASE }] })
   await cluster.start()
   const first = await urlFrom('account', 'add', ...BILLING)
   await cluster.json('decree', 'limit', '1MiB', '--prefix', 'billing/')
   await urlFrom('account', 'rotate', 'billing')
-  const job = releasedService(cluster, '0.9.0', {
+  const job = releasedService(cluster, RELEASE, {
     ...cluster.access,
     secret: secretIn(first),
     at: cluster.urlOf('alpha'),
@@ -126,18 +125,6 @@ test('a rotation beside a priest of 0.9.0 names the job that has left, and is no
   expect((await account()).stdout).toMatch(
     /quota of "billing\/" is 0% full.*older secret, \d+ s ago: cron .* at alpha/s,
   )
-  const released = cluster.launch([
-    process.execPath,
-    programOf('0.9.0'),
-    'account',
-    'list',
-    '--json',
-    ...cluster.target,
-  ])
-  expect(await released.says(() => true)).toMatchObject({ accounts: [{ clients: [] }], unanswered: [] })
-
-  const finish = ['rotate', 'billing', '--finish', '--unused-for', '1ms']
-  expect(await account(...finish)).toMatchObject({ code: 1, stderr: expect.stringContaining('gamma is too old') })
   expect(await account('rotate', 'billing', '--finish')).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('cron'),

@@ -118,12 +118,12 @@ afterAll(async () => {
   await cluster.remove()
 })
 
-/** One copy is forgotten at first, and a learner of 0.9.0 comes and goes. */
+/** One copy is forgotten at first, and a learner comes and goes. */
 async function take(lines: string, forgotten: string) {
   await runLines(lines, file())
   for (const name of [...MACHINES, 'epsilon']) if (name !== forgotten) copyTo(name)
-  cluster.startPriest('epsilon', { release: '0.9.0', flags: ['--no-seat'] })
-  expect(await reportWith({ [forgotten]: 'differs', epsilon: 'too old' })).toMatchObject({ code: 7, next: [] })
+  cluster.startPriest('epsilon', { flags: ['--no-seat'] })
+  expect(await reportWith({ [forgotten]: 'differs' })).toMatchObject({ code: 7, next: [] })
   await restartAll()
   await cluster.stopPriest('epsilon')
   copyTo(forgotten)

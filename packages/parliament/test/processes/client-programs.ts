@@ -5,9 +5,9 @@ import { clientFileOf } from '../../../../testing/processes/releases.js'
 /** Programs with a client that stays with alpha. */
 export function clientPrograms(cluster: Cluster) {
   /** The text of a program that says `done` after this work. */
-  function programOf(work: string, { release = cluster.release, name = undefined as unknown } = {}) {
+  function programOf(work: string, { name = undefined as unknown } = {}) {
     const options = { at: cluster.urlOf('alpha'), learn: false, ...cluster.access, name }
-    return `import(${JSON.stringify(pathToFileURL(clientFileOf(release)))}).then(async ({ Citizen }) => {
+    return `import(${JSON.stringify(pathToFileURL(clientFileOf()))}).then(async ({ Citizen }) => {
     const citizen = new Citizen(${JSON.stringify(options)}); ${work}; console.log('done') })`
   }
 

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import type { Citizen } from '@paxon/citizen'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { FIRST_OF_THIS_LEVEL } from './released.js'
+import { LAST } from './released.js'
 import { onTerminal, Terminal } from './terminal.js'
 
 /** Snapshots of many frames beside the last release, and the progress of long commands. */
@@ -33,8 +33,8 @@ async function writeEveryKind(cluster: Cluster, citizen: Citizen): Promise<void>
   await cluster.json('account', 'add', 'billing', '--write', 'billing/')
 }
 
-test(`priests of ${FIRST_OF_THIS_LEVEL.release} and of this build save the same bytes, and take each other's`, async () => {
-  const { release } = FIRST_OF_THIS_LEVEL
+test(`priests of ${LAST.release} and of this build save the same bytes, and take each other's`, async () => {
+  const { release } = LAST
   const cluster = new Cluster({ hosts: [{ release }, {}, { release }], deadlineMs: 60_000 })
   async function expectSameSnapshots(): Promise<void> {
     await cluster.json('backup', '--to', join(cluster.folder, 'backup'))

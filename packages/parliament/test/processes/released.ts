@@ -1,9 +1,8 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { LATEST_LEVEL } from '@paxon/law'
 import type { Cluster } from '../../../../testing/processes/cluster.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { clientFileOf, isArchived } from '../../../../testing/processes/releases.js'
+import { clientFileOf } from '../../../../testing/processes/releases.js'
 
 export interface Release {
   /** Its name in chaos/released. */
@@ -12,8 +11,10 @@ export interface Release {
   readonly level: number
 }
 
-/** The releases since `serve`. A new one needs only a row here, and the tests of stored data and upgrades take it. */
-export const ALL_RELEASES: readonly Release[] = [
+/** The release whose programs and types are kept. */
+export const LAST: Release = { release: '0.14.0', level: 9 }
+/** The releases since `serve` whose data are kept. Each other one stores nothing that the one before it did not. */
+export const WITH_DATA: readonly Release[] = [
   { release: '0.4.0', level: 5 },
   { release: '0.5.0', level: 6 },
   { release: '0.6.0', level: 7 },
@@ -22,31 +23,12 @@ export const ALL_RELEASES: readonly Release[] = [
   { release: '0.9.0', level: 9 },
   { release: '0.10.0', level: 9 },
   { release: '0.11.0', level: 9 },
-  { release: '0.12.0', level: 9 },
-  { release: '0.13.0', level: 9 },
-  { release: '0.14.0', level: 9 },
 ]
-/** Those whose programs are kept. */
-export const RELEASES = ALL_RELEASES.filter(({ release }) => isArchived(release, 'packages'))
-/** Those whose data are kept. Each other one stores nothing that the release before it did not. */
-export const WITH_DATA = ALL_RELEASES.filter(({ release }) => isArchived(release, 'data'))
 export const SINCE_BACKUPS: readonly Release[] = [
   { release: '1718b970', level: 3 },
   { release: '86f9fde1', level: 4 },
   ...WITH_DATA,
 ]
-export const LAST = RELEASES.at(-1) as Release
-/** The oldest release to which this build can go back without a held level; the last one if there is none. */
-export const FIRST_OF_THIS_LEVEL = RELEASES.find(({ level }) => level === LATEST_LEVEL) ?? LAST
-/** The last release whose level an upgrade to this build raises. */
-export const LAST_OF_LOWER_LEVEL = RELEASES.findLast(({ level }) => level < LATEST_LEVEL) as Release
-
-/** The archive with data as a release stores them. */
-export function dataOf(release: string): string {
-  if (release === '2527c30') return '2527c30-islands.tar.gz'
-  const upToIt = ALL_RELEASES.slice(0, ALL_RELEASES.findIndex((each) => each.release === release) + 1)
-  return `${upToIt.findLast((each) => WITH_DATA.includes(each))?.release ?? release}-data.tar.gz`
-}
 
 /** Citizens of one release in a process of their own, which read and write until they or the cluster are stopped. */
 export class CitizenProcess {

@@ -9,6 +9,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
+import { LAST } from './released.js'
 
 /** Changes of the roll with gods and priests that are started one by one, as in containers. */
 
@@ -76,7 +77,10 @@ test('a change waits for newcomers that do not fit, says why, holds up no write,
     eta: /has not come/,
   }
   // Two are started before the command, and the others after it.
-  await Promise.all([start('beta', { dir: inFolder('foreign/key-value') }), start('epsilon', { release: '1718b970' })])
+  await Promise.all([
+    start('beta', { dir: inFolder('foreign/key-value') }),
+    start('epsilon', { release: LAST.release }),
+  ])
   const at = ['--at', priests.get('alpha')?.url ?? '', ...secret]
   const change = island.spawn('roll', 'add', ...Object.keys(reasons), ...at)
   await change.logs(({ text }) => /the change waits: .*eta has not come/.test(`${text}`))

@@ -1,27 +1,25 @@
 import { cpSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Citizen } from '@paxon/citizen'
 import { LATEST_LEVEL } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, dataOf, type Release, releasedService } from './released.js'
+import { CitizenProcess, LAST, releasedService, WITH_DATA } from './released.js'
 
-export const NAMES = ['alpha', 'beta', 'gamma'] as const
+const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
-export const ROUNDS = 8
+const ROUNDS = 8
 
 /**
- * The tests of an island that a release has stored. It is upgraded one priest at a time, while citizens use it.
- * @param byTheManual also takes each step of UPGRADES: the level is held, all priests go back and forth, and a service
- * moves from the rights file to an account
+ * The tests of a parliament of the last release, which is upgraded one priest at a time. Clients of both releases use it
+ * throughout, which covers both orders: new clients begin with old priests, and old clients end with new priests.
+ * Under `serve` it also takes each step of UPGRADES: the level is held, all priests go back and forth, and a service
+ * moves from the rights file to an account.
  */
-export function testUpgrade(
-  { release, level }: Release,
-  mode: Cluster['mode'] = 'serve',
-  { byTheManual = false } = {},
-): void {
+export function testUpgrade(mode: Cluster['mode']): void {
+  const { release, level } = LAST
+  const byTheManual = mode === 'serve'
   const hold = byTheManual ? ['--hold-level', `${level}`] : []
   let billing: Service | undefined
   let island: Cluster
@@ -40,40 +38,23 @@ export function testUpgrade(
   beforeAll(async () => {
     island = new Cluster({ mode, release })
     if (byTheManual) billing = await Service.withEntry(island, release)
-    await startStored(island, `level-${level}`, ...(mode === 'up' ? ['--no-restart'] : []))
+    await startStored(island, ...(mode === 'up' ? ['--no-restart'] : []))
     await island.all('have the stored ledgers, which are cut', ({ keptFrom = 1 }) => keptFrom > 1)
   })
   afterAll(() => island.remove())
 
-  // Both releases carry out the stored decrees again, so equal digests show that they answer each of them alike.
-  test('has priests of both releases under load, which have the same digests', async () => {
+  test('serves clients of this build before any priest is upgraded', async () => {
     citizens = [release, THIS_BUILD].map((each, at) => new CitizenProcess(island, each, `of ${at}`))
     hasConsumed = consume(island)
     await work()
-    for (const priest of ['beta', 'gamma']) await restartEach([priest], THIS_BUILD, hold)
     await expectAgreement()
   })
 
-  test('reads the history at priests from 0.7 on, and refuses it at older ones', async () => {
-    const reach = (name: string) => island.citizen(name).history({ key: 'counter' }).reach()
-    if (level >= 8) expect((await reach('alpha')).to).toBeGreaterThan(0)
-    else
-      await expect(reach('alpha')).rejects.toMatchObject({
-        code: 'BAD_REQUEST',
-        message: expect.stringContaining('0.7'),
-      })
-    expect((await reach('beta')).to).toBeGreaterThan(0)
+  // Both releases carry out the stored decrees again, so equal digests show that they answer each of them alike.
+  test('has priests of both releases under load, which have the same digests', async () => {
+    for (const priest of ['beta', 'gamma']) await restartEach([priest], THIS_BUILD, hold)
+    await expectAgreement()
   })
-
-  // Only 0.7.0 answers with a history, which must not pass for the past.
-  if (release === '0.7.0')
-    test('reads the past at an upgraded priest, and gets an error at an older one', async () => {
-      const { decree } = await island.citizen('beta').put('earlier', 'old')
-      await island.citizen('beta').put('earlier', 'new')
-      const first = (citizen: Citizen) => citizen.past({ key: 'earlier' }, { before: decree + 1 }).next()
-      expect((await first(island.citizen('beta'))).value).toMatchObject({ value: 'old' })
-      await expect(first(island.citizen('alpha'))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
-    })
 
   if (byTheManual)
     test('keeps its level with --hold-level when all are upgraded', async () => {
@@ -88,7 +69,7 @@ export function testUpgrade(
     await expectAgreement()
   })
 
-  test('has the latest level once all are upgraded, and none holds it', async () => {
+  test('has the latest level once all are upgraded and none holds it, and still serves released clients', async () => {
     // One priest with the flag holds the level, so the others need only one restart.
     if (byTheManual) await restartEach(['alpha'], THIS_BUILD, hold)
     await restartEach(byTheManual ? ['beta', 'gamma', 'alpha'] : ['alpha', 'beta'], THIS_BUILD)
@@ -163,10 +144,10 @@ class Service {
   }
 }
 
-/** Starts one of the islands that the release of this cluster has stored. The others are in its folder `stored`. */
-export async function startStored(island: Cluster, stored: string, ...flags: string[]): Promise<void> {
-  const unpacked = join(island.folder, 'stored')
-  unpack(dataOf(island.release), unpacked)
+/** Starts the cluster with data as the last release stores them. */
+export async function startStored(island: Cluster, ...flags: string[]): Promise<void> {
+  const [unpacked, stored] = [join(island.folder, 'stored'), `level-${LAST.level}`]
+  unpack(`${WITH_DATA.findLast(({ level }) => level === LAST.level)?.release}-data.tar.gz`, unpacked)
   if (island.mode === 'up') renameSync(join(unpacked, stored), island.dir)
   else for (const name of NAMES) cpSync(join(unpacked, stored, name), island.folderOf(name), { recursive: true })
   await island.start(...flags)
@@ -174,23 +155,23 @@ export async function startStored(island: Cluster, stored: string, ...flags: str
 
 /**
  * Ends a priest and waits until it is back.
- * @param release its release from now on; without one, god starts it with its own
+ * @param release its release from now on
  */
-export async function restart(island: Cluster, name: string, release?: string, more: readonly string[] = []) {
+export async function restart(island: Cluster, name: string, release: string, more: readonly string[] = []) {
   await island.stopPriest(name)
   const flags = [...(island.mode === 'up' ? ['--god', island.ready.god] : []), ...more]
-  if (release !== undefined) island.startPriest(name, { release, flags })
+  island.startPriest(name, { release, flags })
   await island.catchesUp(name)
 }
 
 /** All priests have the same decrees and answers, as of the same decree. @returns the level that each names */
-export async function agree(island: Cluster): Promise<(number | undefined)[]> {
+export async function agree(island: Cluster): Promise<unknown[]> {
   const all = await island.all('are at the same decree', ({ applied }, other) => applied === other.applied)
   expect(all.map(({ law }) => law)).toEqual(all.map(() => all[0]?.law))
   return all.map(({ level }) => level)
 }
 
-export async function untilRaised(island: Cluster): Promise<void> {
+async function untilRaised(island: Cluster): Promise<void> {
   for (const name of NAMES) await island.becomes(name, 'has the level', ({ level }) => level === LATEST_LEVEL)
 }
 
@@ -199,7 +180,7 @@ export async function untilRaised(island: Cluster): Promise<void> {
  * but no count may come twice, or be left out without that.
  * @returns a function that waits until this count has arrived, and ends the watch
  */
-export function consume(island: Cluster): (counted: number) => Promise<void> {
+function consume(island: Cluster): (counted: number) => Promise<void> {
   const citizen = island.citizen()
   const [wrong, seen] = [[] as unknown[], { count: 0, changes: 0 }]
   const watch = async () => {

@@ -3,18 +3,17 @@ import { join } from 'node:path'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { FIRST_OF_THIS_LEVEL, LAST } from '../processes/released.js'
+import { LAST } from './released.js'
 
-/** The mark that reveals a lost page has no ledger format, so releases that do not know it take turns on one ledger. */
+/** The mark that reveals a lost page survives when two releases take turns on one ledger. */
 
-const cluster = new Cluster({ count: 1 })
+const cluster = new Cluster({ count: 1, release: LAST.release })
 afterAll(() => cluster.remove())
 
 test('a sole priest goes back and forward without a false alarm, and then notices a lost page', async () => {
-  await cluster.start()
-  const [first, last] = [FIRST_OF_THIS_LEVEL.release, LAST.release]
+  await cluster.start('--hold-level', `${LAST.level}`)
   const large = 'x'.repeat(300_000)
-  const releases = [first, THIS_BUILD, last, THIS_BUILD]
+  const releases = [THIS_BUILD, LAST.release, THIS_BUILD]
   for (const [turn, release] of releases.entries()) {
     // Each release fills the small page of its start, and so begins another.
     const writer = cluster.citizen()

@@ -1,11 +1,10 @@
 import { join } from 'node:path'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { releasedService } from '../processes/released.js'
-import { restart } from '../processes/upgrading.js'
+import { LAST, releasedService } from './released.js'
+import { restart } from './upgrading.js'
 
-/** The last release whose requests to pause or resume do not name the decree at which their call began. */
-const OLD = '0.13.0'
+const OLD = LAST.release
 const cluster = new Cluster({ hosts: [{ release: OLD }, {}, { release: OLD }] })
 
 beforeAll(() => cluster.start('--law', join(THIS_BUILD, 'chaos/released/accounts-law.js')))
@@ -27,7 +26,7 @@ test.each([
   ] as const) {
     expect(await pausing('pauseLaw')).toEqual({})
     await allAre(true)
-    // Its handshake now names the pause, in a field that the older priests do not know.
+    // The handshakes of restarted priests name the pause.
     if (pausing === older) {
       await restart(cluster, 'beta', THIS_BUILD)
       for (const name of ['alpha', 'gamma']) await restart(cluster, name, OLD)

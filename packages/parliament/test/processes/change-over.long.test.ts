@@ -8,7 +8,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Load } from '../processes/load.js'
+import { Load } from './load.js'
 
 /**
  * Follows CHANGELOG.md, "Change over to a charter", under load. A call that fails ends the load with its
