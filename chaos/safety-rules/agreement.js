@@ -61,4 +61,9 @@ export const AGREEMENT = [
   },
   pastFault('two-parliaments'),
   { ...pastFault('raise-under-way'), test: [`${TESTS}/guarantees.test.ts`, 'at the level for which it was encoded'] },
+  {
+    name: 'serves-below-live-level',
+    edit: ['packages/priest/src/law/level-refusal.ts', 'if (law.level < LIVE_LEVEL) return', 'if (false) return'],
+    test: ['packages/priest/test/migration.heavy.test.ts', 'a lone priest below the level'],
+  },
 ]

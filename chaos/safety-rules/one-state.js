@@ -62,6 +62,6 @@ export const ONE_STATE = [
       "action === 'hold' || (action === 'wait'",
       "why === 'unconfirmed' || (action === 'wait'",
     ],
-    test: [CHANGED_LAW, 'hold their replies until it is back, if (?:beta|%s) presides at level (?:7|%i)'],
+    test: [CHANGED_LAW, 'hold their replies until it is back, if (?:beta|%s) presides'],
   },
 ]

@@ -20,9 +20,13 @@ export const rightsOf = (prefixes: Prefixes): Record<string, RightsEntry> =>
 export class RightsIsland extends Island {
   private readonly citizens: Citizen[] = []
 
-  static async with(prefixes: Prefixes, more: (name: string) => HostOptions = () => ({})): Promise<RightsIsland> {
+  static async with(
+    prefixes: Prefixes,
+    more: (name: string) => HostOptions = () => ({}),
+    foundingLevel?: number,
+  ): Promise<RightsIsland> {
     const island = new RightsIsland('alpha', 'beta', 'gamma')
-    island.god(island.names, SECRET)
+    island.god(island.names, SECRET, foundingLevel)
     for (const name of island.names)
       void island.host(name).start({ secret: SECRET, rights: rightsOf(prefixes), ...more(name) })
     await island.until(() => island.names.every((name) => island.host(name).status.president !== null))

@@ -59,8 +59,8 @@ export class Island {
     return host
   }
 
-  god(names: readonly Name[] = this.names, secret: string | null = null): TestGod {
-    return new TestGod(this, names, secret)
+  god(names: readonly Name[] = this.names, secret: string | null = null, level?: number): TestGod {
+    return new TestGod(this, names, secret, undefined, undefined, level)
   }
 
   /** @param port where the priest listens, if it has moved */

@@ -24,10 +24,17 @@ export class TestGod {
   private readonly links = new Map<Name, Connection>()
   private dead = false
 
-  constructor(island: Surroundings, names: readonly Name[], secret: string | null = null, alpha = 64, host = 'god') {
+  constructor(
+    island: Surroundings,
+    names: readonly Name[],
+    secret: string | null = null,
+    alpha = 64,
+    host = 'god',
+    latestLevel = LATEST_LEVEL,
+  ) {
     this.id = Math.floor(island.chance() * 2 ** 32).toString(16)
     const parliament = this.id.padStart(32, '0')
-    this.founder = new Founder({ names, god: this.id, parliament, alpha, latestLevel: LATEST_LEVEL })
+    this.founder = new Founder({ names, god: this.id, parliament, alpha, latestLevel })
     this.network = new MemoryNetwork(island.hub, host)
     const god = {
       maxFrameBytes: 256 * 1024,

@@ -92,6 +92,8 @@ export interface GodOptions extends GodAddress {
   readonly urls?: readonly string[] | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
+  /** @internal The highest feature level of a founding. The simulator lowers it to test the migration of old data. */
+  readonly foundingLevel?: number | undefined
   /** Gives random numbers from [0, 1); default `Math.random`. */
   readonly chance: () => number
   /**
@@ -250,7 +252,7 @@ export class God {
     return this.founder.status
   }
 
-  /** The latest roll that a priest of god's parliament has reported. Null if none has, as below feature level 4. */
+  /** The latest roll that a priest of god's parliament has reported. Null if none has. */
   get roll(): RollState | null {
     const { status, latest } = this
     return 'founding' in status && status.founding.parliament === latest?.parliament ? latest.roll : null
@@ -520,9 +522,8 @@ export class God {
   }
 
   private newFounder(god: string): Founder {
-    const { randomHex, clock, alpha = ALPHA_DEFAULT } = this.options
+    const { randomHex, clock, alpha = ALPHA_DEFAULT, foundingLevel: latestLevel = PEER_VERSIONS[1] } = this.options
     const mayFound = () => clock.now() >= this.foundsFromMs
-    const latestLevel = PEER_VERSIONS[1]
     return new Founder({ names: this.names, god, parliament: randomHex(16), alpha, latestLevel, mayFound })
   }
 

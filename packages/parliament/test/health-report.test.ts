@@ -117,10 +117,11 @@ test('without a decree it is unavailable however the priests look, and the line 
 })
 
 test.each([
-  [4, /stays 4 .* alpha$/],
-  [5, /risen to 5 .* alpha; .*level 5/],
+  [8, /level is 8.* from 9 on.*UPGRADES/],
+  [9, /stays 9 .* alpha$/],
+  [10, /risen to 10 .* alpha; .*level 10/],
 ])('a hold on the feature level is explained at level %d, and is no problem', (level, text) => {
-  const lines = NAMES.map((name) => line(name, { level, latestLevel: 5, ...(name === 'alpha' && { holdLevel: 4 }) }))
+  const lines = NAMES.map((name) => line(name, { level, latestLevel: 10, ...(name === 'alpha' && { holdLevel: 9 }) }))
   expect(judgeHealth(lines, { trial: PASSED })).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
 })
 

@@ -17,9 +17,9 @@ export const FORWARDED_REQUESTS = 0
 export const FORWARDED_REPLIES = 1
 export const DIGESTS = 2
 export const SNAPSHOTS = 3
-/** Forwarded requests that also name each caller's entry in the rights file. Since feature level 4. */
+/** Forwarded requests that also name each caller's entry in the rights file. */
 export const OWNED_REQUESTS = 4
-/** Messages in which priests compare their laws' answers on request (see `Confirmations`). Since feature level 6. */
+/** Messages in which priests compare their laws' answers on request (see `Confirmations`). */
 export const CONFIRMATIONS = 5
-/** Requests with their account's name and version. Since feature level 9. */
+/** Requests with their account's name and version. */
 export const STAMPED_REQUESTS = 6

@@ -36,7 +36,13 @@ export * from './loop.js'
 export type { BookFile } from './messagebook/book-file.js'
 export type { BookForm } from './messagebook/decree-texts.js'
 export * from './priest.js'
-export { lawObjection, OPTIONS as PRIEST_OPTIONS, type OwnGod, type PriestOptions } from './priest-options.js'
+export {
+  HOLD_ADVICE,
+  lawObjection,
+  OPTIONS as PRIEST_OPTIONS,
+  type OwnGod,
+  type PriestOptions,
+} from './priest-options.js'
 export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
 export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
 export type { Here } from './requests/in-process.js'

@@ -75,7 +75,7 @@ export interface LoopOptions {
   readonly law: {
     readonly number: number
     readonly level: number
-    readonly plan?: RollPlan | null
+    readonly roll: RollPlan | null
     apply(number: number, decree: Decree): DecreeOutcome | null
   }
   readonly clock: Clock
@@ -210,7 +210,7 @@ export class PriestLoop {
    */
   appliedInRebuild(number: number, outcome: DecreeOutcome): void {
     const change = rollChangeBy(outcome)
-    const { level, plan = null } = this.options.law
+    const { level, roll: plan } = this.options.law
     this.step({ type: 'Applied', upTo: number, rolls: change === null ? [] : [change], level, plan })
     this.schedule()
   }
@@ -335,7 +335,7 @@ export class PriestLoop {
     this.lawWaitsSince = null
     const rolls = this.applyQueue.applySlice()
     const behind = this.isLawBehind ? this.applyQueue.count : 0
-    const { number: upTo, level, plan = null } = this.options.law
+    const { number: upTo, level, roll: plan } = this.options.law
     this.step({ type: 'Applied', upTo, rolls, behind, level, plan })
     const { leftNotice } = this
     if (leftNotice === null || this.isLawBehind) return

@@ -1,7 +1,8 @@
-import type { KeyValueLaw } from '@paxon/law'
+import { type KeyValueLaw, LIVE_LEVEL } from '@paxon/law'
 import { ballotJson, type LegislatorCore, legislatorText, type Name } from '@paxon/synod'
 import { type PriestStatus, RELEASE } from '@paxon/wire'
 import type { Environment } from './environment.js'
+import { belowLiveLevel } from './law/level-refusal.js'
 import { explained } from './law/verdict.js'
 import type { Member } from './member.js'
 
@@ -149,12 +150,13 @@ export function notReadyReason({ name, isOpen, openingText, present, member, noS
   if (!present) return `${name} is absent`
   if (member === null) return notMemberReason(name, openingText)
   const { core, isCatchingUp } = member
-  const { verdict } = member.lawKeeper
+  const { verdict, level } = member.lawKeeper
   if (!verdict.isReady) return `the law of ${name} is ${explained(verdict)}`
   if (core.presidentName === null) return `${name} hears no president`
   if (!member.reachesPresident) return `${name} hears the president ${core.presidentName}, but cannot connect to it`
   const needsVote = !noSeat || core.roll.some((seat) => seat.name === name)
   if (needsVote && core.state !== 'legislator')
     return `${name} has no vote${core.isRemoved ? '' : ' yet'}: ${core.learnerReason ?? 'its seat counts from a later decree on'}`
-  return isCatchingUp ? `${name} is catching up` : null
+  if (isCatchingUp) return `${name} is catching up`
+  return level < LIVE_LEVEL ? belowLiveLevel(name, level) : null
 }

@@ -1,7 +1,7 @@
 import {
   LATEST_LEVEL,
   LawExecutor,
-  limitBody,
+  LIVE_LEVEL,
   NewerLevelError,
   putBody,
   readPutAnswer,
@@ -11,8 +11,9 @@ import { decodeSessionId } from '@paxon/wire'
 import type { Host } from '../../../testing/priest/host.js'
 import { Island } from '../../../testing/priest/island.js'
 
-/** The options of a priest that runs the first release. */
-const OLD = { latestLevel: 1 } as const
+/** The options of a priest that runs the release before this one. */
+const OLD = { latestLevel: LIVE_LEVEL } as const
+const ALL_OLD = [LIVE_LEVEL, LIVE_LEVEL, LIVE_LEVEL]
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 
 const levels = (island: Island) => NAMES.map((name) => island.host(name).status.level)
@@ -60,17 +61,6 @@ async function restarted(
   await until()
 }
 
-/** A parliament that the first release has founded, and that has risen to the latest level. */
-async function upgraded(): Promise<Island> {
-  const island = await Island.foundedWith(OLD, ...NAMES)
-  for (const name of NAMES) {
-    const host = island.host(name)
-    await restarted(island, host, {}, () => island.until(() => host.status.president !== null))
-  }
-  await island.until(() => levels(island).every((level) => level === LATEST_LEVEL))
-  return island
-}
-
 test('priests are upgraded one at a time under load, one of them goes back, and the level rises once all support it', async () => {
   const island = await Island.foundedWith(OLD, ...NAMES)
   const [alpha, beta, gamma] = NAMES.map((name) => island.host(name)) as [Host, Host, Host]
@@ -93,13 +83,13 @@ test('priests are upgraded one at a time under load, one of them goes back, and 
   await restarted(island, beta, {}, untilAllVote)
   await restarted(island, gamma, {}, untilAllVote)
   await aWhile()
-  expect(levels(island)).toEqual([1, 1, 1])
+  expect(levels(island)).toEqual(ALL_OLD)
   await restarted(island, beta, OLD, untilAllVote)
   await restarted(island, beta, {}, untilAllVote)
   const before = load.written()
   await aWhile()
   expect(load.written()).toBeGreaterThan(before)
-  expect(levels(island)).toEqual([1, 1, 1])
+  expect(levels(island)).toEqual(ALL_OLD)
   // The priest that the citizen uses comes last, so its connection ends here.
   await leave(island, alpha)
   void alpha.start()
@@ -110,7 +100,7 @@ test('priests are upgraded one at a time under load, one of them goes back, and 
     return after.written() > 20
   })
   expect(NAMES.flatMap((name) => island.host(name).log.filter((line) => line.startsWith('law')))).toEqual([])
-  // The first release cannot open a ledger of that level any more.
+  // The older release cannot open a ledger of that level any more.
   await leave(island, gamma)
   void gamma.start(OLD)
   await island.until(() => gamma.end !== null)
@@ -167,7 +157,7 @@ test('a priest that went back to the older program after it had answered does no
   void second.start(OLD)
   await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
   await island.pass(2_000)
-  expect(levels(island)).toEqual([1, 1, 1])
+  expect(levels(island)).toEqual(ALL_OLD)
 })
 
 test.each(['takes part', 'starts'])(
@@ -196,76 +186,12 @@ test.each(['takes part', 'starts'])(
   },
 )
 
-test('a session gets an id of its own if its citizen asks for one and the level allows it', async () => {
-  for (const [options, hasId] of [
-    [OLD, false],
-    [{}, true],
-  ] as const) {
-    const island = await Island.foundedWith(options, 'alpha')
-    const citizen = island.greeting('alpha')
-    const reply = await citizen.reply(citizen.ask({ type: 'session', left: 5_000, ownId: true }))
-    const id = reply.type === 'answer' ? decodeSessionId(reply.body) : Number.NaN
-    expect(id !== null && id >= SESSION_ID_MIN).toBe(hasId)
-    const session = id ?? (reply.type === 'answer' ? reply.decree : 0)
-    const put = { type: 'petition', session, seq: 1, acked: 0, left: 5_000, body: putBody('k', 'v') } as const
-    expect(await citizen.reply(citizen.ask(put))).toMatchObject({ type: 'answer' })
-  }
-})
-
-test('what needs a higher level is refused, and the priests that are too old are named', async () => {
-  const island = await Island.foundedWith(OLD, ...NAMES)
-  const [alpha] = NAMES.map((name) => island.host(name)) as [Host]
-  await leave(island, alpha)
-  void alpha.start()
-  await island.until(() => alpha.status.president !== null)
-  await island.pass(500)
+test('a session gets an id of its own if its citizen asks for one', async () => {
+  const island = await Island.founded('alpha')
   const citizen = island.greeting('alpha')
-  const session = await citizen.session()
-  const body = limitBody(2 ** 30)
-  const reply = await citizen.reply(citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 5_000, body }))
-  expect(reply).toMatchObject({ type: 'error', code: 'BAD_REQUEST', outcome: 'none' })
-  expect(reply).toMatchObject({ message: expect.stringContaining('beta, gamma') })
-})
-
-test('the first release never finds decrees after a raise, however soon a priest that has copied them is killed', async () => {
-  const island = await upgraded()
-  const { follower, president } = island
-  const raise = president.status.applied
-  const load = writer(island, president)
-  await island.until(() => {
-    load.go()
-    return load.written() > 1
-  })
-  island.delayMs = (_, to) => (to === follower.name ? 10 : 0)
-  // The disk stops after one operation more each time, until the ledger has the later format.
-  for (let operations = 0, isRefused = false; !isRefused; operations++) {
-    expect(operations).toBeLessThan(100)
-    follower.kill()
-    follower.wipe()
-    void follower.start()
-    await island.until(() => follower.status.president !== null)
-    follower.disk.operationsLeft = operations
-    await island.pass(100)
-    follower.kill()
-    void follower.start({ ...OLD, resume: true })
-    await island.pass(100)
-    isRefused = follower.end !== null
-    if (isRefused) expect(follower.end).toMatchObject({ code: 'USAGE' })
-    else expect(follower.status.applied).toBeLessThanOrEqual(raise)
-  }
-})
-
-test('a priest that is catching up does not take its own level for that of the parliament', async () => {
-  const island = await upgraded()
-  const { follower } = island
-  follower.kill()
-  follower.wipe()
-  island.delayMs = (from, to) => (from !== 'citizen' && to === follower.name ? 200 : 0)
-  void follower.start()
-  const petition = { type: 'petition', session: 1, seq: 1, acked: 0, left: 5_000, body: limitBody(2 ** 30) } as const
-  for (const hearsPresident of [false, true]) {
-    await island.until(() => follower.status.level === 1 && (follower.status.president !== null) === hearsPresident)
-    const citizen = island.greeting(follower.name)
-    expect(await citizen.reply(citizen.ask(petition))).toMatchObject({ type: 'error', code: 'BEHIND', outcome: 'none' })
-  }
+  const reply = await citizen.reply(citizen.ask({ type: 'session', left: 5_000, ownId: true }))
+  const session = (reply.type === 'answer' && decodeSessionId(reply.body)) || 0
+  expect(session).toBeGreaterThanOrEqual(SESSION_ID_MIN)
+  const put = { type: 'petition', session, seq: 1, acked: 0, left: 5_000, body: putBody('k', 'v') } as const
+  expect(await citizen.reply(citizen.ask(put))).toMatchObject({ type: 'answer' })
 })

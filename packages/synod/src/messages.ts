@@ -151,12 +151,9 @@ export interface BeatAnswer {
    * piggybacking it.
    */
   readonly isWatched?: boolean
-  /** The duration of the sender's slowest recent fsync, including one in progress. Sent from feature level 6. */
+  /** The duration of the sender's slowest recent fsync, including one in progress; default 0. */
   readonly syncMs?: number
-  /**
-   * Whether the sender can reach a majority without the president and is willing to take over. Sent from feature
-   * level 6.
-   */
+  /** Whether the sender can reach a majority without the president and is willing to take over. */
   readonly canRelieve?: boolean
   /** The sender should preside only if no other priest can. */
   readonly isLastResort?: boolean

@@ -212,11 +212,6 @@ describe('changes', () => {
     expect((await done(viaFollower.accounts.list())).accounts).toHaveLength(ACCOUNTS_MAX)
   })
 
-  test('below their feature level accounts are refused', async () => {
-    await found({}, () => ({ holdLevel: 8 }))
-    expect(await failed(admin.accounts.add('billing', BILLING))).toEqual(said('BAD_REQUEST', 'none', /level 9/))
-  })
-
   test('a change whose answer is lost is made once, and succeeds', async () => {
     await found()
     const { president } = island

@@ -1,7 +1,6 @@
 import { LATEST_LEVEL } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
 
 /** A priest that has no law yet, or knows that it lags, calls no secret wrong. */
 
@@ -11,26 +10,17 @@ afterEach(() => island.closeCitizens())
 
 const stranger = (name: string) => island.as('nobody', island.host(name)).get('a', SOON)
 
-async function withAccount(options: HostOptions = {}) {
-  island = await RightsIsland.with({}, () => options)
-  if (options.holdLevel !== undefined) {
-    await settled(island, island.as('shared').put('early', ''))
-    for (const name of island.names) island.host(name).kill()
-    for (const name of island.names) void island.host(name).start({ secret: SECRET })
-    await island.until(() => island.names.every((name) => island.host(name).status.level === LATEST_LEVEL))
-  }
+async function withAccount(foundingLevel: number) {
+  island = await RightsIsland.with({}, undefined, foundingLevel)
   const { secret } = await settled(island, island.as('shared').accounts.add('shop', { write: ['shop/'] }))
   // All ledgers note that this has passed.
   await island.pass(2_000)
   return secret
 }
 
-describe.each([
-  ['founded at level 9', {}],
-  ['raised to level 9', { holdLevel: 8 }],
-])('in a parliament that was %s', (_, options) => {
+describe.each([LATEST_LEVEL, 8])('in a parliament that was founded at level %i', (level) => {
   test.each(['knows the founding', 'knows nothing'])('a wiped priest that %s outlasts an outage', async (what) => {
-    const secret = await withAccount(options)
+    const secret = await withAccount(level)
     const gamma = island.host('gamma')
     gamma.kill()
     gamma.wipe()
@@ -67,7 +57,7 @@ describe.each([
   })
 
   test('a wiped priest beside a majority never calls an account wrong while it copies the decrees', async () => {
-    const secret = await withAccount(options)
+    const secret = await withAccount(level)
     island.host('gamma').kill()
     island.host('gamma').wipe()
     island.delayMs = (from, to) => (from !== 'citizen' && to === 'gamma' ? 150 : 0)
@@ -86,10 +76,10 @@ describe.each([
   })
 })
 
-test.each([8, undefined])(
-  'without accounts a wrong secret fails at once, also in an outage (held: %p)',
-  async (holdLevel) => {
-    island = await RightsIsland.with({}, () => (holdLevel ? { holdLevel } : {}))
+test.each([8, LATEST_LEVEL])(
+  'without accounts a wrong secret fails at once, also in an outage (founded at %i)',
+  async (level) => {
+    island = await RightsIsland.with({}, undefined, level)
     await settled(island, island.as('shared').put('a', ''))
     for (const stopped of [[], ['alpha', 'beta']]) {
       for (const name of stopped) island.host(name).kill()
@@ -99,10 +89,10 @@ test.each([8, undefined])(
   },
 )
 
-test.each([8, undefined])(
-  'a priest that knows that its law lags calls no account wrong in an outage (held: %p)',
-  async (holdLevel) => {
-    island = await RightsIsland.with({}, () => (holdLevel ? { holdLevel } : {}))
+test.each([8, LATEST_LEVEL])(
+  'a priest that knows that its law lags calls no account wrong in an outage (founded at %i)',
+  async (level) => {
+    island = await RightsIsland.with({}, undefined, level)
     const [admin, lagging] = [island.as('shared', island.president), island.follower]
     await settled(island, admin.put('early', ''))
     await island.pass(1_000)

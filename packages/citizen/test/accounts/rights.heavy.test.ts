@@ -233,18 +233,6 @@ describe('with three priests', () => {
   })
 })
 
-test('below feature level 4 an entry is refused everything, and told which priest is too old', async () => {
-  island = await RightsIsland.with(PREFIXES, (name) => (name === 'gamma' ? { latestLevel: 3 } : {}))
-  const billing = island.as('billing', island.host('alpha'))
-  const calls = [
-    billing.put('billing/a', '1'),
-    billing.get('billing/a', { level: 'local' }),
-    billing.watch({ prefix: 'billing/' }).next(),
-  ]
-  const errors = await Promise.all(calls.map((call) => failure(island, call)))
-  expect(errors).toEqual(Array(3).fill(said('BAD_REQUEST', 'none', /billing.*level 4.*gamma/)))
-})
-
 test("with a law of the user's own, read permits inquire and write permits propose", async () => {
   const prefixes = { nobody: {}, reader: { read: [''] }, writer: { write: [''] } }
   island = await RightsIsland.with(prefixes, () => ({ law: new CountingLaw() }))

@@ -26,20 +26,17 @@ async function afterJob(island: Island, secret?: string, jobSecret?: string) {
   return { job, operator, isInBackup }
 }
 
-test.each([6, 7])(
-  'at level %d, a client with limited rights that ends in order leaves no answer',
-  async (holdLevel) => {
-    const [secret, ofJob] = ['s'.repeat(32), 'j'.repeat(32)]
-    const rights = { job: { secrets: [ofJob], write: ['report'] } }
-    const island = new Island(...ALL)
-    island.god(island.names, secret)
-    for (const name of ALL) void island.host(name).start({ holdLevel, secret, rights })
-    await island.until(() => ALL.every((name) => island.host(name).status.president !== null))
-    const { job, isInBackup } = await afterJob(island, secret, ofJob)
-    await settled(island, job[Symbol.asyncDispose](), 100)
-    expect(await isInBackup()).toBe(false)
-  },
-)
+test('a client with limited rights that ends in order leaves no answer', async () => {
+  const [secret, ofJob] = ['s'.repeat(32), 'j'.repeat(32)]
+  const rights = { job: { secrets: [ofJob], write: ['report'] } }
+  const island = new Island(...ALL)
+  island.god(island.names, secret)
+  for (const name of ALL) void island.host(name).start({ secret, rights })
+  await island.until(() => ALL.every((name) => island.host(name).status.president !== null))
+  const { job, isInBackup } = await afterJob(island, secret, ofJob)
+  await settled(island, job[Symbol.asyncDispose](), 100)
+  expect(await isInBackup()).toBe(false)
+})
 
 test('the answers of a silent client expire in time, also if the president changes, and it can go on', async () => {
   const island = await Island.foundedWith({ requestLimits }, ...ALL)
@@ -52,12 +49,4 @@ test('the answers of a silent client expire in time, also if the president chang
   const { passed } = island.president.status
   await island.pass(2 * KEPT_MS)
   expect(await settled(island, job.put('report', 'new'))).toMatchObject({ decree: passed + 1 })
-})
-
-test('below level 7 no decree lets answers expire', async () => {
-  const island = await Island.foundedWith({ requestLimits, holdLevel: 6 }, ...ALL)
-  await afterJob(island)
-  const { passed } = island.president.status
-  await island.pass(2 * KEPT_MS)
-  expect(island.president.status.passed).toBe(passed)
 })

@@ -11,9 +11,9 @@ const times = <T>(count: number, make: (index: number) => T): T[] => Array.from(
 const burst = (citizen: Citizen, count: number) => times(count, () => citizen.update('n', plusOne))
 const valuesOf = (results: readonly { value: string | null }[]) => results.map(({ value }) => Number(value))
 
-/** Three priests with disks that take no time. At level 8 a client makes no chains, like one of 0.8.0. */
-async function setUp(holdLevel = 9) {
-  const island = await Island.foundedWith({ holdLevel }, 'alpha', 'beta', 'gamma')
+/** Three priests with disks that take no time. */
+async function setUp() {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
   for (const name of island.names) island.host(name).syncMs = () => 0
   island.delayMs = () => ROUND_TRIP_MS / 2
   const done = <T>(call: Promise<T>) => settled(island, call, 120_000)
@@ -63,21 +63,6 @@ test.each([
   const { ada, roundTrips } = await setUp()
   const change = (old: string | null) => plusOne(old).padStart(length, '0')
   expect(await roundTrips(() => Promise.all(times(count, () => ada.update('n', change))))).toBe(expected)
-})
-
-test('updates go one by one below level 9, and in chains as soon as the level has risen', async () => {
-  const { island, done, citizen, roundTrips } = await setUp(8)
-  const upgrade = (name: string) => {
-    island.host(name).kill()
-    void island.host(name).start({ holdLevel: undefined })
-    return island.pass(5_000)
-  }
-  for (const name of ['alpha', 'beta']) await upgrade(name)
-  const ada = await citizen({ at: island.host('alpha').url })
-  expect(await roundTrips(() => Promise.all(burst(ada, 8)))).toBeGreaterThanOrEqual(20)
-  await upgrade('gamma')
-  await done(ada.increment('warm'))
-  expect(await roundTrips(() => Promise.all(burst(ada, 32)))).toBeLessThanOrEqual(5)
 })
 
 test("after a rival's write of the same value, each function runs once more, in the order of the calls", async () => {
@@ -232,48 +217,43 @@ test('no update is lost or passes twice when the president dies under a chain', 
   expect(valuesOf(await done(all)).sort((a, b) => a - b)).toEqual(times(100, (i) => i + 1))
 })
 
+// In the next two tables, the last column has the round trips that the same load takes without chains.
 test.each([
-  [4, 3],
-  [32, 1],
-])('8 clients with %i updates at a time are faster than without chains', async (each, rounds) => {
-  const took = async (level: number) => {
-    const { done, citizen, roundTrips, ada } = await setUp(level)
-    const all = await Promise.all(times(8, () => citizen({ deadlineMs: 120_000 })))
-    const loop = async (one: Citizen) => {
-      for (let i = 0; i < rounds; i++) await one.update('n', plusOne)
-    }
-    const count = await roundTrips(() => Promise.all(all.flatMap((one) => times(each, () => loop(one)))))
-    expect(await done(ada.get('n'))).toMatchObject({ value: `${8 * each * rounds}` })
-    return count
+  [4, 3, 218],
+  [32, 1, 551],
+])('8 clients with %i updates at a time are faster than without chains', async (each, rounds, unchained) => {
+  const { done, citizen, roundTrips, ada } = await setUp()
+  const all = await Promise.all(times(8, () => citizen({ deadlineMs: 120_000 })))
+  const loop = async (one: Citizen) => {
+    for (let i = 0; i < rounds; i++) await one.update('n', plusOne)
   }
-  expect(await took(9)).toBeLessThan((await took(8)) / 2)
+  const count = await roundTrips(() => Promise.all(all.flatMap((one) => times(each, () => loop(one)))))
+  expect(await done(ada.get('n'))).toMatchObject({ value: `${8 * each * rounds}` })
+  expect(count).toBeLessThan(unchained / 2)
 })
 
 test.each([
-  [3, 0],
-  [40, 0],
-  [3, 100],
+  [3, 0, 165],
+  [40, 0, 165],
+  [3, 100, 44],
 ])(
   'a client beside %i endless loops, whose functions take %i ms, waits no longer than without chains',
-  async (loops, ms) => {
-    const took = async (level: number) => {
-      const { done, citizen, roundTrips, sleep } = await setUp(level)
-      const [busy, quiet] = [await citizen({ deadlineMs: 120_000 }), await citizen({ deadlineMs: 120_000 })]
-      let isOver = false
-      const stream = times(loops, async (i) => {
-        await sleep(31 * i)
-        while (!isOver) await busy.update('n', (old) => (ms > 0 ? sleep(ms).then(() => plusOne(old)) : plusOne(old)))
-      })
-      await done(sleep(1_500))
-      let count = 0
-      for (let i = 0; i < 10; i++) {
-        await done(sleep(17 * i))
-        count += await roundTrips(() => quiet.update('n', plusOne))
-      }
-      isOver = true
-      await done(Promise.all(stream))
-      return count
+  async (loops, ms, unchained) => {
+    const { done, citizen, roundTrips, sleep } = await setUp()
+    const [busy, quiet] = [await citizen({ deadlineMs: 120_000 }), await citizen({ deadlineMs: 120_000 })]
+    let isOver = false
+    const stream = times(loops, async (i) => {
+      await sleep(31 * i)
+      while (!isOver) await busy.update('n', (old) => (ms > 0 ? sleep(ms).then(() => plusOne(old)) : plusOne(old)))
+    })
+    await done(sleep(1_500))
+    let count = 0
+    for (let i = 0; i < 10; i++) {
+      await done(sleep(17 * i))
+      count += await roundTrips(() => quiet.update('n', plusOne))
     }
-    expect(await took(9)).toBeLessThanOrEqual(await took(8))
+    isOver = true
+    await done(Promise.all(stream))
+    expect(count).toBeLessThanOrEqual(unchained)
   },
 )

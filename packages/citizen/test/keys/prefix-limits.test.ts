@@ -41,10 +41,3 @@ test('a 65th limit names its prefix, and a status with the 64 longest ones can b
   const statuses = await settled(island, Promise.all([1, 2, 3, 4].map(() => owner.status())))
   expect(statuses.map(({ store }) => store?.prefixes?.length)).toEqual([64, 64, 64, 64])
 })
-
-test('below feature level 5 the call names its prefix and the priest that is too old, and limits nothing', async () => {
-  island = await RightsIsland.with({}, (name) => (name === 'gamma' ? { latestLevel: 4 } : {}))
-  const call = island.as('shared', island.host('alpha')).limitPrefix('a/', 2 ** 20)
-  expect(await failure(island, call)).toEqual(said('BAD_REQUEST', 'none', /level 5.*gamma.*"a\/"/))
-  expect(island.president.status.store).toEqual({ keys: 0, usedBytes: 0, limitBytes: 2 ** 27, usedPercent: 0 })
-})

@@ -643,7 +643,6 @@ export class LawExecutor {
   }
 
   private raise({ level }: RaiseEnvelope): DecreeOutcome {
-    if (this.latestLevel === FIRST_LEVEL) return UNREADABLE
     if (level > this.latestLevel) throw new NewerLevelError(level, this.latestLevel)
     // Two presidents may have proposed the same raise, and an old one may pass late.
     if (level > this.featureLevel) {

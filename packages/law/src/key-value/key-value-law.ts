@@ -1,6 +1,6 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined, PIECE_BYTES } from '../encoding.js'
-import { ATTACHED_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law, type Restoring } from '../law.js'
 import {
@@ -643,14 +643,6 @@ export class KeyValueLaw implements Law {
       const ttl = expiry && { ttlMs: this.leftUntil(expiry.endsAt, time) }
       yield { key, value, version, ...ttl, ...(lease !== 0 && { lease }) }
     }
-  }
-
-  /**
-   * @internal Whether requests may have long strings as raw bytes after their JSON. False for a subclass, which may
-   * expect plain JSON.
-   */
-  get takesAttached(): boolean {
-    return this.level >= ATTACHED_LEVEL && this.constructor === KeyValueLaw
   }
 
   /** How many leases have not ended. */

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
+import { LIVE_LEVEL } from '@paxon/law'
 import { WebSocketNetwork } from '@paxon/messenger'
-import { type BookForm, nodeEnvironment, type PriestOptions } from '@paxon/priest'
+import { type BookForm, HOLD_ADVICE, nodeEnvironment, type PriestOptions } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
 import { cleanText } from '@paxon/wire'
 import { logFormat, logLevel } from '../output/logger.js'
@@ -119,7 +120,7 @@ export const priestSettings = {
   'hold-level': row(
     orNull(
       'keep the feature level from rising above this one, so that an upgrade can be taken back',
-      wholeNumber(1, 1_000),
+      wholeNumber(LIVE_LEVEL, 1_000, HOLD_ADVICE),
       'none',
       'PARLIAMENT_HOLD_LEVEL',
     ),

@@ -54,11 +54,11 @@ export function roundTripTime(text: string): number {
 roundTripTime.write = writeMs
 
 export const wholeNumber =
-  (from: number, to: number) =>
+  (from: number, to: number, advice = `write a whole number from ${from} to ${to}`) =>
   (given: string): number => {
     const text = cleanText(given)
     const number = (from < 0 ? /^[-+]?\d{1,16}$/ : /^\d{1,16}$/).test(text) ? Number(text) : Number.NaN
-    if (!(number >= from && number <= to)) throw new RangeError(`write a whole number from ${from} to ${to}`)
+    if (!(number >= from && number <= to)) throw new RangeError(advice)
     return number
   }
 

@@ -1,21 +1,18 @@
 import type { Citizen } from '@paxon/citizen'
-import { ATTACHED_LEVEL, attachedPut, isAttachedForm, KeyValueLaw, LATEST_LEVEL, VALUE_BYTES_MAX } from '@paxon/law'
+import { attachedPut, isAttachedForm, KeyValueLaw, VALUE_BYTES_MAX } from '@paxon/law'
 import { readLedger } from '@paxon/ledger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { HttpIsland, linesOf } from '../../../../testing/http/http-island.js'
 import type { HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { putAbsent } from '../../src/importing/put-absent.js'
+import type { Island } from '../../../../testing/priest/island.js'
 
 /** Values that travel beside their JSON, and priests that cannot take them so. */
 
 // Some cases need about 10 s of a processor.
 jest.setTimeout(120_000)
 
-const ALL = ['alpha', 'beta', 'gamma']
-const HELD = { holdLevel: ATTACHED_LEVEL - 1 }
-const held = () => HELD
+const subclass = () => ({ law: new (class extends KeyValueLaw {})() })
 const latest = () => ({})
 const tooLarge = said('TOO_LARGE', 'none')
 const QUOTES = '"'.repeat(VALUE_BYTES_MAX)
@@ -119,33 +116,15 @@ test('decrees are attached at the latest level', () =>
     expect(putOfFormIsAttached(island)).toBe(true)
   }))
 
-describe.each<[string, () => HostOptions]>([
-  ['at a held level', held],
-  ['with a subclass', () => ({ law: new (class extends KeyValueLaw {})() })],
-])('%s', (_, options) => {
-  test('decrees are JSON, and nothing is written of what is too large for that', () =>
-    atFollower(options, async (citizen, island) => {
-      const entries = new Map(Object.entries({ 'k/a': 'small', 'k/b': QUOTES }))
-      await expect(citizen.put('k/b', QUOTES)).rejects.toMatchObject(tooLarge)
-      await expect(citizen.putAll(entries)).rejects.toMatchObject(tooLarge)
-      // A subclass has no transactions.
-      if (options === held) await expect(putAbsent(citizen, entries)).rejects.toMatchObject(tooLarge)
-      for (const key of ['form', 'later', 'later']) await citizen.put(key, FEW_QUOTES)
-      expect(putOfFormIsAttached(island)).toBe(false)
-      expect((await citizen.get('k/a')).value).toBeNull()
-    }))
-})
-
-test('a registration outlives a value that is too large for a held level', () =>
-  atFollower(held, async (citizen) => {
-    await expect(citizen.register('a', QUOTES)).rejects.toMatchObject(tooLarge)
-    const registration = await citizen.register('a', 'first')
-    const done = registration.done.catch((error) => error)
-    const sets = await Promise.allSettled(['second', QUOTES].map(registration.set))
-    expect(sets).toMatchObject([{ status: 'fulfilled' }, { reason: tooLarge }])
-    expect((await citizen.get('a')).value).toBe('second')
-    await registration.end()
-    expect(await done).toBeUndefined()
+test('with a subclass, decrees are JSON, and nothing is written of what is too large for that', () =>
+  atFollower(subclass, async (citizen, island) => {
+    await expect(citizen.put('k/b', QUOTES)).rejects.toMatchObject(tooLarge)
+    await expect(citizen.putAll(new Map(Object.entries({ 'k/a': 'small', 'k/b': QUOTES })))).rejects.toMatchObject(
+      tooLarge,
+    )
+    for (const key of ['form', 'later', 'later']) await citizen.put(key, FEW_QUOTES)
+    expect(putOfFormIsAttached(island)).toBe(false)
+    expect((await citizen.get('k/a')).value).toBeNull()
   }))
 
 test('a law of the user gets bytes that only look attached as they are', () => {
@@ -159,42 +138,4 @@ test('a law of the user gets bytes that only look attached as they are', () => {
           expect([...answer]).toEqual([...bytes])
     },
   )
-})
-
-describe('while one priest holds the level', () => {
-  async function upgrading() {
-    const island = await Island.foundedWith(HELD, ...ALL)
-    const upgrade = async (name: string) => {
-      island.host(name).kill()
-      void island.host(name).start()
-      await island.pass(2_000)
-    }
-    for (const name of ['alpha', 'beta']) await upgrade(name)
-    return { island, citizen: citizenOf(island, ['alpha']), finish: () => upgrade('gamma') }
-  }
-
-  test('the others make JSON of what is attached, and a list goes on when the level rises', async () => {
-    const { island, citizen, finish } = await upgrading()
-    for (const key of ['form', 'later', 'later']) await settled(island, citizen.put(key, FEW_QUOTES))
-    expect(putOfFormIsAttached(island)).toBe(false)
-    expect(await failure(island, citizen.put('z', QUOTES))).toEqual(said('TOO_LARGE', 'none', /gamma/))
-    const { next } = await settled(island, citizen.page({}, { limit: 1, level: 'local' }))
-    await finish()
-    await settled(island, citizen.put('z', QUOTES))
-    expect((await settled(island, citizen.page({}, { after: next ?? '' }))).entries).toMatchObject([{ key: 'later' }])
-  })
-
-  test('one that has missed the rise reads a value that is too large for JSON', async () => {
-    const { island, citizen } = await upgrading()
-    const gamma = island.host('gamma')
-    gamma.kill()
-    await island.pass(2_000)
-    void gamma.start()
-    await island.until(() => island.president.status.level === LATEST_LEVEL)
-    expect(gamma.status.level).toBe(HELD.holdLevel)
-    gamma.kill()
-    await settled(island, citizen.put('a', QUOTES))
-    await settled(island, gamma.start())
-    expect((await settled(island, citizenOf(island, ['gamma']).get('a'))).value === QUOTES).toBe(true)
-  })
 })

@@ -217,17 +217,6 @@ describe('the commands in force', () => {
     restart(Gift, ['alpha'])
     await ready()
   })
-
-  test('there are none below feature level 6, and no call is refused while it rises', async () => {
-    const { island, citizen, commands, done, restart, own, balance } = await setUp(Bank, NAMES, { holdLevel: 5 })
-    expect(await failure(island, citizen.pauseLaw())).toEqual(said('BAD_REQUEST', 'none', /level 6/))
-    await island.pass(500)
-    expect([own('alpha')?.inForce, own('alpha')?.boundTo]).toEqual([undefined, 0])
-    restart(Bank)
-    let paid = 100
-    for (; own('alpha')?.inForce === undefined && paid < 1_000; paid++) await done(commands.deposit('ada', 1))
-    expect([await balance(), own('alpha')?.inForce]).toEqual([paid, ['deposit', 'transfer']])
-  })
 })
 
 describe('an edit', () => {
@@ -645,16 +634,10 @@ test('all priests stay trusted if a change is called off at once', async () => {
 })
 
 describe('two priests that differ while the third is away', () => {
-  test.each([
-    ['alpha', 7],
-    ['beta', 7],
-    ['beta', 5],
-  ])('hold their replies until it is back, if %s presides at level %i', async (president, holdLevel) => {
-    const { island, citizen, commands, done, restart, ready, until, own, balance, health } = await setUp(Bank, NAMES, {
-      holdLevel,
-    })
+  test.each(['alpha', 'beta'])('hold their replies until it is back, if %s presides', async (president) => {
+    const { island, citizen, commands, done, restart, ready, until, own, balance, health } = await setUp()
     const both = ['alpha', 'beta']
-    restart(defineLaw({ ...Bank, commands: { ...Bank.commands, transfer: () => 0 } }), ['beta'], { holdLevel })
+    restart(defineLaw({ ...Bank, commands: { ...Bank.commands, transfer: () => 0 } }), ['beta'])
     await ready()
     await done(citizen.preside(president))
     island.host('gamma').kill()
@@ -669,7 +652,7 @@ describe('two priests that differ while the third is away', () => {
     }
     const held = citizenOf(island, ['alpha']).law<typeof Bank>().commands.transfer('ada', 'bob', 1)
     await island.pass(200)
-    restart(Bank, ['gamma'], { holdLevel })
+    restart(Bank, ['gamma'])
     expect(await done(held)).toBe(70)
     await ready(['alpha', 'gamma'])
   })

@@ -1,6 +1,6 @@
 import type { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
-import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
+import { KeyValueLaw, leaseBody } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { collect } from '../../../../testing/citizen/past-states.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
@@ -163,12 +163,9 @@ test('a change has its entry of the rights and the date of its own president; id
   island.closeCitizens()
 })
 
-test.each([
-  [DATES_LEVEL - 1, 1],
-  [DATES_LEVEL, -1],
-])('at level %d with the date %d, a write passes without one', async (holdLevel, date) => {
-  const island = await Island.foundedWith({ holdLevel }, 'alpha')
-  island.president.date = () => date
+test('if the calendar is before 1970, a write passes without a date', async () => {
+  const island = await Island.founded('alpha')
+  island.president.date = () => -1
   const citizen = citizenOf(island, ['alpha'])
   await settled(island, citizen.put('k', '1'))
   await island.pass(200)

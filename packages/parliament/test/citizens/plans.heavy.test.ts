@@ -272,14 +272,6 @@ test('the room that a plan needs is exact, and values that shrink give theirs fi
   expect(await writePlan(citizen, parts.slice(1))).toMatchObject({ conflict: null })
 })
 
-test('a parliament that has leases but does not tell of them gets no plan', async () => {
-  const island = await Island.foundedWith({ latestLevel: 3 }, 'alpha')
-  const old = citizenOf(island, ['alpha'])
-  const lease = await settled(island, old.lease({ ttlMs: 600_000 }))
-  await settled(island, old.put('old/leased', '1', { lease }))
-  expect(await failure(island, planSync(old, 'old/', new Map()))).toEqual(said('BAD_REQUEST', 'none', /level 4/))
-})
-
 test('undo brings back a value that is older than the history, but cannot undo the write of it', async () => {
   const options = { snapshotIntervals: { decrees: 20 }, history: 0, pageBytes: 8 * 1024 }
   const island = new Island('alpha')

@@ -1,4 +1,4 @@
-import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError, TERMS_LEVEL } from '@paxon/law'
+import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError } from '@paxon/law'
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
@@ -158,7 +158,7 @@ export class AgreedPast implements LawGuard {
    */
   threwAtStart(error: Error): boolean {
     const isRestored = Number.isFinite(this.base)
-    if (isRestored && error instanceof BrokenLawError && this.executor.level >= TERMS_LEVEL) this.thrown = error
+    if (isRestored && error instanceof BrokenLawError) this.thrown = error
     return this.thrown !== null
   }
 

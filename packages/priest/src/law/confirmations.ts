@@ -1,4 +1,4 @@
-import { type LawExecutor, TERMS_LEVEL } from '@paxon/law'
+import type { LawExecutor } from '@paxon/law'
 import type { Messenger } from '@paxon/messenger'
 import type { Birth, Identity, LegislatorCore, Name } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
@@ -12,7 +12,7 @@ import { tally } from './tally.js'
 export interface ConfirmationsOptions {
   readonly me: Birth
   readonly executor: Pick<LawExecutor, 'number'>
-  readonly keeper: Pick<LawKeeper, 'verdict' | 'level'>
+  readonly keeper: Pick<LawKeeper, 'verdict'>
   readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt'>
   readonly core: Pick<LegislatorCore, 'roll'>
   readonly loop: Pick<PriestLoop, 'schedule'>
@@ -49,14 +49,12 @@ export class Confirmations {
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options
     if (!keeper.verdict.mayRead) return false
-    // Older releases do not support confirmations.
-    if (keeper.level < TERMS_LEVEL) return keeper.verdict.why !== 'disputed'
     const told = (birth: Birth) => (birth === me || (this.sameTo.get(birth) ?? 0) >= number ? 'same' : undefined)
     return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
   }
 
   ask(number: number): void {
-    if (number <= this.askedTo || this.options.keeper.level < TERMS_LEVEL) return
+    if (number <= this.askedTo) return
     this.askedTo = number
     for (const { name } of this.options.core.roll) this.send(name, ASKS, number)
   }

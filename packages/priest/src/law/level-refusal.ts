@@ -1,3 +1,4 @@
+import { LIVE_LEVEL } from '@paxon/law'
 import type { LegislatorCore, Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 
@@ -8,11 +9,16 @@ export interface LevelFacts {
   readonly law: { readonly level: number; readonly number: number }
 }
 
+/** Says why a priest whose law has a level below `LIVE_LEVEL` serves nothing. */
+export const belowLiveLevel = (me: Name, level: number): string =>
+  `the law of ${me} has feature level ${level}, and this release serves from level ${LIVE_LEVEL} on: the level rises once a priest of this release presides; see docs/operations/UPGRADES.md`
+
 /**
- * Returns the error for a request that needs feature level `level`; null if the parliament has reached it. Citizens
- * retry BEHIND until their deadline.
+ * Returns the error for a request that needs feature level `level`; null if the parliament has reached it. Every
+ * request needs `LIVE_LEVEL`. Citizens retry BEHIND until their deadline.
  */
 export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts): ParliamentError | null {
+  if (law.level < LIVE_LEVEL) return new ParliamentError('BEHIND', belowLiveLevel(me, law.level))
   if (level <= law.level) return null
   const needs = `this needs feature level ${level}`
   // The level may already have been raised by a decree that this priest has not applied yet. That is possible if the

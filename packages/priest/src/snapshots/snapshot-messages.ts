@@ -3,8 +3,8 @@ import { BadFrame } from '@paxon/wire'
 import { SNAPSHOTS } from '../carrier.js'
 
 /*
- * The messages about snapshots between priests, used from feature level 3 on. The messenger carries them as opaque
- * parts, like digests (law/digest-comparison.ts) and forwarded requests.
+ * The messages about snapshots between priests. The messenger carries them as opaque parts, like digests
+ * (law/digest-comparison.ts) and forwarded requests.
  */
 
 /** Names a snapshot: two with the same number and digest have the same bytes. */
@@ -16,8 +16,8 @@ export interface Held {
   readonly keptFrom: number
   readonly snapshots: readonly ListedSnapshot[]
   /**
-   * From feature level 8 on: how many voting priests are present and absent, excluding the receiver. Both are 0 if the
-   * sender cannot vote or is catching up, since its roll may be outdated.
+   * How many voting priests are present and absent, excluding the receiver. Both are 0 if the sender cannot vote or is
+   * catching up, since its roll may be outdated. A priest of 0.14.0 omits this while it replays old feature levels.
    */
   readonly seats?: { readonly present: number; readonly absent: number }
 }

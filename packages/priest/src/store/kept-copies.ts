@@ -1,4 +1,4 @@
-import { asPlainJson, hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
+import { hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { isEmptyQuestion } from '../rights/rules.js'
 
@@ -81,8 +81,7 @@ export class KeptCopies {
     const copy = this.byNumber.get(number)
     if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
-    // Convert the query to plain JSON if the copy predates the feature level that allows raw values.
-    const answer = copy.law.queryWithin(room, copy.law.takesAttached ? question : asPlainJson(question), copy.time)
+    const answer = copy.law.queryWithin(room, question, copy.time)
     // An empty query only keeps the copy alive, for a client that is still processing its first page.
     if (!isEmptyQuestion(question)) copy.isReadOn = hasMore(answer)
     return answer

@@ -191,24 +191,12 @@ describe('a revision', () => {
     expect(await balance()).toBe(100)
   })
 
-  test('waits for feature level 7', async () => {
-    const { island, citizen, done, restart, balance, until } = await setUp(Bank, ['alpha'], { holdLevel: 6 })
-    await done(citizen.pauseLaw())
-    restart(Cents, ['alpha'], { holdLevel: 6 })
-    await expect(done(citizen.resumeLaw())).rejects.toThrow(/level 7/)
-    restart(Cents)
-    await until(['alpha'], (name) => (island.host(name).status.level ?? 0) >= 7)
-    await done(citizen.resumeLaw())
-    expect(await balance()).toBe(10_000)
-  })
-
   test.each([
-    ['level 5 is migrated', Bank, 5, Cents, 10_000],
-    ['level 6 is migrated', Bank, 6, Cents, 10_000],
-    ['the same revision is not migrated again', Cents, 7, Cents, 100],
-    ['a higher revision is refused', Cents, 7, Bank, 'LAW_NOT_DETERMINISTIC'],
-  ])('a backup of %s', async (_, law, holdLevel, next, result) => {
-    const island = await (await setUp(law, ['alpha'], { holdLevel })).restored(next)
+    ['a lower revision is migrated', Bank, Cents, 10_000],
+    ['the same revision is not migrated again', Cents, Cents, 100],
+    ['a higher revision is refused', Cents, Bank, 'LAW_NOT_DETERMINISTIC'],
+  ])('a backup of %s', async (_, law, next, result) => {
+    const island = await (await setUp(law, ['alpha'])).restored(next)
     const asked = citizenOf(island, ['alpha']).law<typeof Bank>().questions.balance('ada')
     expect(
       await settled(

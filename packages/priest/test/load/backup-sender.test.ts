@@ -78,16 +78,6 @@ test('it reads four pieces of a backup at a time', async () => {
   expect(ids.filter((id) => citizen.repliesTo(id)[0]?.type === 'answer')).toEqual(ids.slice(0, 4))
 })
 
-test('a parliament of a lower feature level saves nothing, and says why', async () => {
-  const island = await Island.foundedWith({ latestLevel: 2 }, ...NAMES)
-  const citizen = island.greeting(island.follower.name)
-  expect(await citizen.reply(citizen.ask({ type: 'save', left: 5_000 }))).toMatchObject({
-    type: 'error',
-    code: 'BAD_REQUEST',
-    message: expect.stringContaining('needs feature level 3'),
-  })
-})
-
 /** Why the snapshot is not coming, once the priest says so. */
 async function refusal(island: Island, citizen: TestCitizen, decree: number): Promise<{ code: string; ms: number }> {
   const begun = island.clock.now()

@@ -134,15 +134,6 @@ test('where all states differ, status says so, and everything else goes on', asy
   expect(hosts(island).map((host) => logged(host, 'law rebuilt'))).toEqual([[], [], []])
 })
 
-test('below feature level 3 nothing is saved', async () => {
-  const island = await Island.foundedWith({ ...OFTEN, latestLevel: 2 }, ...NAMES)
-  const writer = await Writer.at(island, island.president)
-  const last = await writer.write(50)
-  await island.until(() => hosts(island).every(({ status }) => status.applied >= last))
-  expect(hosts(island).map(({ status }) => status.snapshot)).toEqual([null, null, null])
-  expect(hosts(island).flatMap((host) => logged(host, 'snapshot not saved'))).toEqual([])
-})
-
 /** Waits until each of these priests has cut its ledger, while somebody writes. */
 async function untilCut(island: Island, writer: Writer, some: readonly Host[]): Promise<number> {
   for (let round = 0; round < 100; round++) {
@@ -356,21 +347,10 @@ test('a wrong law is rebuilt from the last agreed snapshot, also where the decre
   await untilSameState(island, laws)
 })
 
-test('a parliament of level 1 saves and cuts once all priests are upgraded', async () => {
+test('a parliament that was founded at level 1 saves and cuts', async () => {
   const island = new Island(...NAMES)
-  new TestGod(island, island.names, null, 16)
-  const old = { ...OFTEN, latestLevel: 1 }
-  for (const name of NAMES) void island.host(name).start(old)
-  await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
-  const before = await Writer.at(island, island.host('alpha'))
-  await before.write(50)
-  for (const host of hosts(island)) {
-    expect(host.status).toMatchObject({ keptFrom: 1, snapshot: null })
-    void host.priest.leave()
-    await island.until(() => host.end !== null)
-    void host.start(OFTEN)
-    await island.until(() => host.status.state === 'legislator' && host.status.president !== null)
-  }
+  new TestGod(island, island.names, null, 16, 'god', 1)
+  for (const name of NAMES) void island.host(name).start(OFTEN)
   await island.until(() => hosts(island).every(({ status }) => status.level === LATEST_LEVEL))
   await untilCut(island, await Writer.at(island, island.host('alpha')), hosts(island))
   // The last writes may have begun another snapshot, which the priests have yet to compare.

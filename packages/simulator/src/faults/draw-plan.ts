@@ -1,3 +1,4 @@
+import { FIRST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { BOUNDS, TIMING } from '@paxon/synod'
 import { Chance, portable } from '../world/chance.js'
 import {
@@ -403,10 +404,14 @@ function drawSnapshots({ alpha }: Plan, of: Chance): Partial<Plan> {
   }
 }
 
-/** Sometimes mixes releases: any restart may upgrade or downgrade a priest. */
+/** Sometimes mixes releases: any restart may upgrade or downgrade a priest. Such a run may begin with old data. */
 function drawReleases(of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.release)
-  return chance.happens(SHARE) ? { olderReleaseShare: chance.between(0.2, 0.9) } : {}
+  if (!chance.happens(SHARE)) return {}
+  const olderReleaseShare = chance.between(0.2, 0.9)
+  return chance.happens(0.5)
+    ? { olderReleaseShare, foundingLevel: chance.integer(FIRST_LEVEL, LIVE_LEVEL - 1) }
+    : { olderReleaseShare }
 }
 
 export function drawRollChanges(

@@ -47,6 +47,8 @@ export interface Plan {
   readonly snapshots: SnapshotsPlan | null
   /** The probability that a priest starting during the faults runs an older release. */
   readonly olderReleaseShare: number
+  /** The feature level of the founding, if it is one at which priests serve nothing until they have raised it. */
+  readonly foundingLevel?: number
   readonly links: LinksPlan
   readonly messengers: MessengersPlan
   /** The mean number of milliseconds between two faults of a kind. Kinds that are missing never happen. */
@@ -350,10 +352,6 @@ export const CLOCK_RATES = [0.9, 1.1] as const
 /** The secret of a rights entry that may write all keys. */
 export const ENTRY_SECRET = 'open sesame for clients'
 
-/**
- * Returns the secret that clients connect with: that of a rights file entry if the plan asks for one, else the main
- * secret. Runs with priests of an older release always use the main secret, since those priests would break such
- * entries.
- */
-export const clientSecretOf = ({ secret, usesRights, olderReleaseShare }: Plan): string | null =>
-  secret !== null && usesRights && olderReleaseShare === 0 ? ENTRY_SECRET : secret
+/** Returns the secret that clients connect with: that of a rights file entry if the plan asks, else the main one. */
+export const clientSecretOf = ({ secret, usesRights }: Plan): string | null =>
+  secret !== null && usesRights ? ENTRY_SECRET : secret

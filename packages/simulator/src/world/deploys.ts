@@ -11,8 +11,7 @@ import { type ProgramPlan, SimulatedProgram } from './programs.js'
 export const drawsDeploys = (seed: number): boolean => new Chance(`${seed}`).split('deploys').happens(1 / 8)
 
 /**
- * Derives the plan for the run that deploys a custom law. It has no key-value clients, which cannot talk to such a law,
- * and no priests of older releases, which lack the safeguards for changing it.
+ * Derives the plan for the run that deploys a custom law. It has no key-value clients, which cannot talk to such a law.
  */
 export const planOfDeploys = (plan: Plan): Plan => ({
   ...plan,
@@ -24,7 +23,6 @@ export const planOfDeploys = (plan: Plan): Plan => ({
   rival: null,
   godCalls: null,
   godLeavesMs: null,
-  olderReleaseShare: 0,
 })
 
 /** A release of the law. Changing `fee` edits the commands' behaviour, and changing `commands` adds or removes some. */

@@ -54,7 +54,7 @@ export class GodHost {
     if (this.running !== null || this.hasLeft) return
     const { scheduler, links, verdict } = this.world
     const { host, names, alpha } = this.plan
-    const { secret } = this.world.plan
+    const { secret, foundingLevel } = this.world.plan
     this.starts += 1
     this.stopped = null
     const chance = this.chance.split(`life ${this.starts}`)
@@ -65,6 +65,7 @@ export class GodHost {
     const god = new God({
       names: names.map(nameOf),
       alpha,
+      foundingLevel,
       host,
       port: GOD_PORT,
       ...(secret === null ? {} : { secret }),

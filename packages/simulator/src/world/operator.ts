@@ -106,11 +106,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
       await this.pass(chance.between(0, 2 * changes.pauseMs))
       const roll = await this.attempt(null, () => this.citizen.roll(this.limits()))
       if (this.isFinished) return
-      if (roll instanceof ParliamentError) {
-        // The roll cannot change while a priest runs an older release.
-        if (roll.code === 'BAD_REQUEST') chance.pick(this.inService).upgrade()
-        continue
-      }
+      if (roll instanceof ParliamentError) continue
       if (roll.waitsFor === null && !this.isInDoubt) this.site.faults.ledgerFaults.rollIs(namesOf(roll))
       await this.command(roll)
       given += 1

@@ -1,6 +1,5 @@
 import type { WatchEvent } from '@paxon/citizen'
 import type { Connection } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
 import type { Span, Watched } from '../checkers/watches.js'
 import type { Chance } from './chance.js'
 import type { FaultyLaw } from './faulty-law.js'
@@ -69,14 +68,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
   }
 
   private async watch(): Promise<void> {
-    while (await this.watchOn().catch((error: unknown) => this.refused(error))) {}
-  }
-
-  /** Waits before retrying a refused watch. Prefixes cannot be watched while some priests run an older release. */
-  private async refused(error: unknown): Promise<boolean> {
-    if (!(error instanceof ParliamentError) || error.code !== 'BAD_REQUEST') throw error
-    await new Promise<void>((done) => this.process.clock.after(REFUSED_MS, done))
-    return true
+    while (await this.watchOn()) {}
   }
 
   /** Watches from the last cursor. @returns whether to watch again */
@@ -106,6 +98,5 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
 const WATCH_MS = 3_600_000
 export const RESTART_SHARE = 0.01
 const RESTART_MS_MAX = 1_000
-const REFUSED_MS = 500
 const READ_EVERY_MS = 300
 const READ_MS = 3_000

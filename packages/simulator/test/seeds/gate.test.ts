@@ -39,6 +39,7 @@ test.each<[string, (plan: Plan) => unknown]>([
   ['low limits', ({ limits }) => limits?.requestLimits?.waitingMax],
   ['slow processors', ({ priests }) => priests[0]?.processor],
   ['older releases', ({ olderReleaseShare }) => olderReleaseShare],
+  ['data of an old feature level', ({ foundingLevel }) => foundingLevel],
   ['programs that hold locks under leases', ({ leases }) => leases],
   ['programs that write keys that expire, and counters', ({ writers }) => writers.length],
   ['programs that limit prefixes', ({ limiters }) => limiters.length],

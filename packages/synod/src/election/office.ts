@@ -95,9 +95,9 @@ export class Office {
   /**
    * Returns when the next tick is needed, for a heartbeat or a resend. Outside the steady state, returns the current
    * time.
-   * @param mayAwaitSuccess whether a follower may urgently need the commit index without being able to say so
+   * @param hasLearners whether a learner is connected, which cannot say that it urgently needs the commit index
    */
-  dueAt(inHand: BallotInHand, mayAwaitSuccess: () => boolean): number {
+  dueAt(inHand: BallotInHand, hasLearners: () => boolean): number {
     const { president, heartbeats, context } = this
     const isCalm =
       inHand.status === 'presiding' &&
@@ -106,7 +106,7 @@ export class Office {
       inHand.progress.lawsKeepUp(context.rolls.current) &&
       this.askedSuccessor() === null &&
       this.lastResort.successor === null &&
-      !(this.log.passedTo > inHand.announcedTo && mayAwaitSuccess())
+      !(this.log.passedTo > inHand.announcedTo && hasLearners())
     if (!isCalm) return context.now
     const repeatAt = (president.oldestInFlight?.begunAt ?? Number.POSITIVE_INFINITY) + context.timing.beatMs
     return Math.min(repeatAt, inHand.clock.lastBeatAt + heartbeats.quietMs)

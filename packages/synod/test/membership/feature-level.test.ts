@@ -15,10 +15,10 @@ const seat = (name: string, digit: string): Seat => ({
 })
 const [ALPHA, BETA, GAMMA] = [seat('alpha', 'a'), seat('beta', 'b'), seat('gamma', 'c')]
 
-function setUp() {
+function setUp(levels: { latest: number; least?: number } = { latest: 2 }) {
   const rolls = new Rolls({ founding: [ALPHA, BETA, GAMMA], alpha: 1, lawAt: 0, changes: [] })
   const context = { me: ALPHA, rolls, others: () => [BETA.name, GAMMA.name] } as unknown as LegislatorContext
-  const level = new FeatureLevel(context, { now: 1, latest: 2, encodeRaise: () => new Uint8Array(1) })
+  const level = new FeatureLevel(context, { now: 1, ...levels, encodeRaise: () => new Uint8Array(1) })
   const absent = new Set<Seat>()
   const progress = { isPresent: (who: Seat) => !absent.has(who) } as unknown as ReplicaProgress
   return { level, absent, next: () => level.next(progress) }
@@ -35,6 +35,16 @@ test('the level can rise once every seat has answered a beat over a connection t
   expect(next()).toBeNull()
   absent.clear()
   level.reached(2)
+  expect(next()).toBeNull()
+})
+
+test('the least level needs no absent seat, and a higher one needs all', () => {
+  const { level, absent, next } = setUp({ least: 3, latest: 4 })
+  level.peerMet(BETA, 4)
+  level.beatAnswered(BETA)
+  absent.add(GAMMA)
+  expect(next()).toBe(3)
+  level.reached(3)
   expect(next()).toBeNull()
 })
 

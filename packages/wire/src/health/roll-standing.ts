@@ -1,4 +1,4 @@
-import { FIRST_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { isChangeWaiting, type RollState } from '../roll-state.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 
@@ -47,6 +47,8 @@ export function holdTexts(all: readonly Sighting[]): string[] {
   const holding = lines.filter(
     (line) => line.holdLevel === level && level < (line.latestLevel ?? level) && line.role === 'legislator',
   )
+  if (level < LIVE_LEVEL && lines.some((line) => line.parliament !== null))
+    return [`feature level is ${level}, and this release serves from ${LIVE_LEVEL} on; see docs/operations/UPGRADES.md`]
   return [
     ...(late.length > 0
       ? [
