@@ -53,9 +53,9 @@ test('package.json of paxon has the dependencies of all packages', () => {
   const manifests = names.map((name) => JSON.parse(read(`packages/${name}/package.json`)))
   const all = manifests.flatMap(({ dependencies }) => Object.entries<string>(dependencies))
   const others = all.filter(([name]) => !name.startsWith('@paxon/'))
-  // Only the page uses uPlot, and its script has a copy. So users need not install it.
-  const { uplot } = repository.devDependencies
-  expect({ ...repository.dependencies, uplot }).toEqual(Object.fromEntries(others))
+  // Only the page uses diff and uPlot, and its script has copies. So users need not install them.
+  const { diff, uplot } = repository.devDependencies
+  expect({ ...repository.dependencies, diff, uplot }).toEqual(Object.fromEntries(others))
 })
 
 test.each(names)('@paxon/%s has a copy of the LICENSE, since npm does not pack the one of the repository', (name) => {

@@ -46,7 +46,7 @@ const { build, transform } = await import('esbuild')
  * loading their many files. No object of theirs is passed to a program or taken from one. `ws` faces the network, so
  * it stays in node_modules, where users can update it.
  */
-const COPIED = ['pino', 'sorted-btree', 'zod']
+const COPIED = ['damerau-levenshtein', 'pino', 'sorted-btree', 'zod']
 
 /** Modules that the code starts as processes. It looks for each beside its own file. */
 const PROGRAMS = {

@@ -103,8 +103,7 @@ test('80 columns have room for numbers of 16 digits, and long reasons stand belo
 parliament-0  present      legislator   parliament-0  3771553369227266    1
 parliament-1  present      catching up  parliament-0  3771553369227266    1
 beta          unreachable
-parliament-1: catching up (it has a new ledger, so it does not vote yet), law
-not deterministic
+parliament-1: catching up (it has a new ledger, so it does not vote yet), law not deterministic
 `.slice(1, -1),
   )
 })

@@ -1,23 +1,22 @@
-/** Declares the text codecs that both Node and browsers have, since this package compiles with the types of neither. */
-declare const TextEncoder: new () => {
-  encode(text: string): Uint8Array
-  encodeInto(text: string, to: Uint8Array): { readonly read: number }
-}
+import { decodeUtf8, encodeUtf8, encodeUtf8Into } from '@paxon/law'
+
+/** Both Node and browsers have it, but this package compiles with the types of neither. */
 declare const TextDecoder: new (label: string, options: { fatal: boolean }) => { decode(bytes: Uint8Array): string }
 
-const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { fatal: true })
-
-export const utf8 = (text: string): Uint8Array => encoder.encode(text)
+export const utf8 = encodeUtf8
 
 /**
  * Writes an ASCII string into a buffer of the same length.
  * @returns false if the string is not ASCII, in which case only part of it was written
  */
-export const asciiInto = (text: string, to: Uint8Array): boolean => encoder.encodeInto(text, to).read === text.length
+export const asciiInto = (text: string, to: Uint8Array): boolean => encodeUtf8Into(text, to).read === text.length
 
 /** @throws TypeError when the bytes are not UTF-8 */
-export const textOf = (bytes: Uint8Array): string => decoder.decode(bytes)
+export function textOf(bytes: Uint8Array): string {
+  const text = decodeUtf8(bytes)
+  if (text === null) throw new TypeError('the bytes are not UTF-8')
+  return text
+}
 
 /** Returns UTF-16 if the bytes begin with its byte order mark, otherwise UTF-8. */
 export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
@@ -25,18 +24,17 @@ export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be'
   return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8'
 }
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark, and strips the mark. Returns null for invalid bytes. */
-export function decoded(bytes: Uint8Array): string | null {
+/**
+ * Decodes what a person has saved: UTF-8, or UTF-16 with a byte order mark, which is stripped.
+ * @param fatal whether invalid bytes make the result null, instead of becoming U+FFFD
+ */
+export function decoded(bytes: Uint8Array, fatal = true): string | null {
   try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
+    return new TextDecoder(encodingOf(bytes), { fatal }).decode(bytes)
   } catch {
     return null
   }
 }
-
-/** Like {@link decoded}, but replaces invalid bytes with U+FFFD. */
-export const decodedLoosely = (bytes: Uint8Array): string =>
-  new TextDecoder(encodingOf(bytes), { fatal: false }).decode(bytes)
 
 /**
  * Concatenates `parts` into `target` at offset `at`. Parts that are adjacent in one buffer are still copied separately,

@@ -1,11 +1,13 @@
+import { diffArrays } from 'diff'
+
 /** A line of a diff. `…` stands for omitted unchanged lines. */
 export type DiffLine = readonly [sign: ' ' | '-' | '+' | '…', text: string]
 
 /**
- * The diff compares every old line with every new one. Above this many pairs, it just shows everything between the
- * first and last difference as replaced.
+ * The time of a diff grows with the square of the lines that differ. Above this many, it just shows everything between
+ * the first and last difference as replaced.
  */
-const PAIRS_MAX = 1_000_000
+const EDITS_MAX = 1_000
 const CONTEXT_LINES = 2
 const INDENTS_MAX = 16
 const ONE_LINE_JSON = /^[[{][^\n]*\n?$/
@@ -55,26 +57,10 @@ function broken(json: string): string {
 
 const marked = (sign: DiffLine[0], lines: readonly string[]): DiffLine[] => lines.map((line) => [sign, line])
 
-/** Computes a diff from the longest common subsequence. */
-function shortestEdit(old: readonly string[], now: readonly string[]): DiffLine[] {
-  const lines: DiffLine[] = []
-  let [i, j] = [0, 0]
-  if (old.length * now.length <= PAIRS_MAX) {
-    const width = now.length + 1
-    const lengths = new Uint16Array(old.length * width)
-    const common = (a: number, b: number) => lengths[a * width + b] ?? 0
-    for (let a = old.length - 1; a >= 0; a--)
-      for (let b = now.length - 1; b >= 0; b--)
-        lengths[a * width + b] =
-          old[a] === now[b] ? 1 + common(a + 1, b + 1) : Math.max(common(a + 1, b), common(a, b + 1))
-    while (i < old.length && j < now.length) {
-      const sign = old[i] === now[j] ? ' ' : common(i + 1, j) >= common(i, j + 1) ? '-' : '+'
-      lines.push([sign, (sign === '+' ? now[j] : old[i]) ?? ''])
-      if (sign !== '+') i++
-      if (sign !== '-') j++
-    }
-  }
-  return [...lines, ...marked('-', old.slice(i)), ...marked('+', now.slice(j))]
+function shortestEdit(old: string[], now: string[]): DiffLine[] {
+  const changes = diffArrays(old, now, { maxEditLength: EDITS_MAX })
+  if (changes === undefined) return [...marked('-', old), ...marked('+', now)]
+  return changes.flatMap(({ added, removed, value }) => marked(added ? '+' : removed ? '-' : ' ', value))
 }
 
 /** Returns the changed lines with their context. */

@@ -14,7 +14,6 @@ import {
   rightsText,
   statusTable,
 } from '../output/status-table.js'
-import { wrap } from '../output/wrap.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
 import { timesOf } from '../scaled-timeouts.js'
@@ -75,6 +74,8 @@ export const status = command({
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
     const redraws = !json && takesEscapeCodes(process.stdout) && values.watch
+    // Wrap notes only on a terminal, so that grep finds each on one line.
+    const terminal = !json && process.stdout.isTTY ? await import('../output/wrap.js') : null
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
       const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)
@@ -103,9 +104,9 @@ export const status = command({
       else {
         // Some terminals do not know their size, and report 0 columns.
         const columns = process.stdout.columns || COLUMNS
-        const table = statusTable(lines, wantsColours(process.stdout), values.wide ? undefined : columns)
-        // Wrap notes only on a terminal, so that grep finds each on one line.
-        const shown = [...table, ...notes.flatMap((note) => (process.stdout.isTTY ? wrap(note, columns - 1) : note))]
+        const wrap = (note: string) => terminal?.wrap(note, columns - 1) ?? [note]
+        const table = statusTable(lines, wantsColours(process.stdout), values.wide ? undefined : columns, wrap)
+        const shown = [...table, ...notes.flatMap(wrap)]
         printText(redraws ? redrawn(shown) : `${shown.join('\n')}\n`)
       }
       if (!values.watch) return lines.some((line) => line.pid !== null) ? EXIT.DONE : EXIT.NOT_DONE

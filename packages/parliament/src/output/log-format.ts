@@ -1,7 +1,7 @@
 import { withoutControls } from '@paxon/law'
 import { ISLAND_NAMES, isName } from '@paxon/synod'
 import type { PrettyOptions } from 'pino-pretty'
-import { colouredNames } from './coloured-names.js'
+import { colouredNames } from './colours.js'
 
 /**
  * Returns the pino-pretty options for human-readable logs: time, level, priest and message. The message is left

@@ -14,8 +14,8 @@ import {
 } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { advice } from './advice.js'
+import { coloured, type Style } from './colours.js'
 import { counted } from './print-and-exit-codes.js'
-import { wrap } from './wrap.js'
 
 const HEADS = [
   '',
@@ -74,27 +74,29 @@ const OPTIONAL = [
  * Formats the status table, one row per priest: the president in bold, unreachable members in red. If the explanation
  * of a priest's role would crowd out the main columns, it goes below the table.
  * @param columns the terminal's width
+ * @param wrap breaks a text below the table into lines
  * @returns lines without newlines
  */
 export function statusTable(
   lines: readonly StatusLine[],
   colours: boolean,
   columns: number = Number.POSITIVE_INFINITY,
+  wrap = (text: string): string[] => [text],
 ): string[] {
-  const { bold, red, dim } = styles(colours)
+  const styled = (style: Style, text: string) => (colours ? coloured(style, text) : text)
   const whole = layOut(lines, (line) => roleText(line, lines), columns)
   const briefly = (line: StatusLine) => line.state ?? ''
   const { texts } = whole.hasMainColumns ? whole : layOut(lines, briefly, columns)
   const shortened = whole.hasMainColumns ? [] : lines.filter((line) => roleText(line, lines) !== briefly(line))
   const [heading = '', ...rows] = texts
   return [
-    dim(heading),
+    styled('dim', heading),
     ...lines.map((line, index) => {
       const text = rows[index] ?? ''
-      if (line.pid === null) return isSpare(line, lines) ? dim(text) : red(text)
-      return line.president === line.name ? bold(text) : text
+      if (line.pid === null) return isSpare(line, lines) ? styled('dim', text) : styled('red', text)
+      return line.president === line.name ? styled('bold', text) : text
     }),
-    ...shortened.flatMap((line) => wrap(withoutControls(`${line.name}: ${roleText(line, lines)}`), columns - 1)),
+    ...shortened.flatMap((line) => wrap(withoutControls(`${line.name}: ${roleText(line, lines)}`))),
   ]
 }
 
@@ -256,17 +258,6 @@ function cellsOf(line: StatusLine, role: string): string[] {
 
 /** Always uses MiB, so that the rows of a column can be compared. */
 const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
-
-type Style = (text: string) => string
-
-const plain: Style = (text) => text
-const ansi =
-  (code: number): Style =>
-  (text) =>
-    `\u001b[${code}m${text}\u001b[0m`
-
-const styles = (colours: boolean): { readonly bold: Style; readonly red: Style; readonly dim: Style } =>
-  colours ? { bold: ansi(1), red: ansi(31), dim: ansi(2) } : { bold: plain, red: plain, dim: plain }
 
 export function lastResortText(lines: readonly StatusLine[]): string | null {
   const names = lines.filter(({ lastResort }) => lastResort === true).map(({ name }) => name)

@@ -1,6 +1,6 @@
 import { type ChamberEvent, type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
 import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name } from '@paxon/synod'
-import { colouredNames } from './coloured-names.js'
+import { coloured, colouredNames } from './colours.js'
 
 /**
  * Summarizes a `parliament synod` run in a few lines per ballot. Messages are left out, except for a LastVote (Paxos's
@@ -62,11 +62,9 @@ export function spacedStory(events: readonly StoryEvent[]): string[] {
   })
 }
 
-const MARKS: Readonly<Record<string, number>> = { '✓': 32, '✗': 31 }
-
 /** @returns a function that colours the lines of an audit: the names of the priests, and what holds or does not */
 export function colouredAudit(names: readonly string[]): (line: string) => string {
-  const coloured = names.length === 0 ? (line: string) => line : colouredNames(names)
+  const named = names.length === 0 ? (line: string) => line : colouredNames(names)
   return (line) =>
-    coloured(line).replace(/^( *)([✓✗])/u, (_, indent, mark) => `${indent}\u001b[${MARKS[mark]}m${mark}\u001b[39m`)
+    named(line).replace(/^( *)([✓✗])/u, (_, indent, mark) => indent + coloured(mark === '✓' ? 'green' : 'red', mark))
 }

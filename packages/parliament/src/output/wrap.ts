@@ -1,10 +1,7 @@
-/** Breaks a text at spaces into lines of at most `width` characters. A longer word stays whole. */
-export function wrap(text: string, width: number): string[] {
-  const lines: string[] = []
-  for (const word of text.split(' ')) {
-    const last = lines.at(-1)
-    if (last === undefined || last.length + 1 + word.length > width) lines.push(word)
-    else lines[lines.length - 1] = `${last} ${word}`
-  }
-  return lines
-}
+import wrapAnsi from 'wrap-ansi'
+
+/**
+ * Breaks a text at spaces into lines of at most `width` columns. A longer word stays whole. Import this module only
+ * for help or a terminal: loading it takes about 30 ms, which scripts should not pay.
+ */
+export const wrap = (text: string, width: number): string[] => wrapAnsi(text, width).split('\n')

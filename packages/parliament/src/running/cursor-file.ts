@@ -1,4 +1,5 @@
 import { existsSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { decodeUtf8 } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
 import { fileBytes, shownPath } from '../settings/value-parsers.js'
 
@@ -15,10 +16,8 @@ export class CursorFile {
     this.path = path
     if (existsSync(path) && !statSync(path).isFile())
       throw new ParliamentError('USAGE', `--cursor-file ${shownPath(path)} is not a regular file`)
-    const text = this.using(() =>
-      existsSync(path) ? new TextDecoder().decode(fileBytes(path, CURSOR_FILE_BYTES)).trim() : '',
-    )
-    if (text !== '' && placeOf(text) === null)
+    const text = this.using(() => (existsSync(path) ? decodeUtf8(fileBytes(path, CURSOR_FILE_BYTES))?.trim() : ''))
+    if (text === undefined || (text !== '' && placeOf(text) === null))
       throw new ParliamentError(
         'USAGE',
         `--cursor-file ${shownPath(path)} has something other than a cursor in UTF-8: name another file, or delete it to begin with the state`,

@@ -3,7 +3,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { addressesFrom } from '@paxon/citizen'
-import { KEY_TTL_MS_MAX, VALUE_BYTES_MAX } from '@paxon/law'
+import { decodeUtf8, KEY_TTL_MS_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import { isName, type Name, nameOf, SEATS_MAX } from '@paxon/synod'
 import {
   cleanText,
@@ -224,15 +224,13 @@ export function slipIn(prefix: string): string | null {
 export async function valueOrStdin(given: string): Promise<string> {
   if (given !== '-') return utf8Argument('the value', given, 'write - and give it on stdin')
   const bytes = await stdinBytes('the value')
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
-  } catch {
-    const why =
-      encodingOf(bytes) === 'utf-8'
-        ? 'is not UTF-8: encode it, for example as base64'
-        : 'begins with the byte order mark of UTF-16: save it as UTF-8, or encode it, for example as base64'
-    throw new ParliamentError('USAGE', `the value on stdin ${why}`)
-  }
+  const value = decodeUtf8(bytes)
+  if (value !== null) return value
+  const why =
+    encodingOf(bytes) === 'utf-8'
+      ? 'is not UTF-8: encode it, for example as base64'
+      : 'begins with the byte order mark of UTF-16: save it as UTF-8, or encode it, for example as base64'
+  throw new ParliamentError('USAGE', `the value on stdin ${why}`)
 }
 
 /**

@@ -44,7 +44,7 @@ async function loadedBy(
   return { files, sources, packages: [...new Set(names)].sort() }
 }
 
-const CLIENT = ['citizen', 'law', 'messenger', 'synod', 'wire', 'zod']
+const CLIENT = ['citizen', 'damerau-levenshtein', 'law', 'messenger', 'synod', 'wire', 'zod']
 const PINO = `@pinojs atomic-sleep on-exit-leak-free pino pino-std-serializers quick-format-unescaped
   safe-stable-stringify sonic-boom thread-stream`.split(/\s+/)
 const NOWHERE = '--at ws://127.0.0.1:1 --deadline 1ms'
@@ -103,7 +103,8 @@ test('a bundled priest that cannot find its native module says how to install it
 
 test('the package has the licence of each package that its bundles have a copy of', () => {
   const licences = readFileSync(join(ROOT, 'dist/LICENSES.txt'), 'utf8')
-  for (const name of [...PINO, 'sorted-btree', 'zod']) expect(licences).toContain(`\n===== ${name}`)
+  for (const name of [...PINO, 'damerau-levenshtein', 'sorted-btree', 'zod'])
+    expect(licences).toContain(`\n===== ${name}`)
 })
 
 test('a law behind a symbolic link finds the packages beside its real file, as pnpm lays them out', async () => {

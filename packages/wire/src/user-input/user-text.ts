@@ -1,4 +1,4 @@
-import { decoded, decodedLoosely } from '../bytes.js'
+import { decoded } from '../bytes.js'
 import { showInvisible } from '../error-codes.js'
 
 /**
@@ -49,7 +49,7 @@ export const listOf = (text: string): readonly string[] =>
  */
 export function fileText(bytes: Uint8Array): string {
   const valid = decoded(bytes)
-  const text = valid ?? decodedLoosely(bytes)
+  const text = valid ?? decoded(bytes, false) ?? ''
   // Reject zero bytes: UTF-16 without a byte order mark is mostly valid UTF-8, with a zero in each character.
   const zero = text.indexOf('\0')
   if (valid !== null && zero < 0) return text
