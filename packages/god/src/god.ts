@@ -32,6 +32,7 @@ import {
   type GodHello,
   type GodMessage,
   isAddress,
+  messageOf,
   neededNames,
   type Optional,
   ParliamentError,
@@ -469,7 +470,7 @@ export class God {
       if (listener.onDown === undefined) return answer('this god ends no priests: send each of them SIGTERM')
       listener.onDown().then(
         () => answer(null),
-        (error: unknown) => answer(error instanceof Error ? error.message : String(error), true),
+        (error: unknown) => answer(messageOf(error), true),
       )
     } else if (name === undefined) answer(`${command} needs the name of a priest`)
     else this.presence.request(name, command, answer)

@@ -34,6 +34,7 @@ export {
   asErrno,
   type Disk,
   type DiskFile,
+  errorCode,
   isDiskFullError,
   isFileError,
   isTemporaryError,

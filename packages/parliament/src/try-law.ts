@@ -1,6 +1,7 @@
 import { writeSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { isDefinedLaw } from '@paxon/law'
+import { messageOf } from '@paxon/wire'
 import { lawFrom } from './settings/law-module.js'
 
 // The child process in which `checkLaw` loads a law. It writes its result to file descriptor 3, since the law may print
@@ -23,7 +24,7 @@ try {
 }
 const found = await lawFrom(file).then(
   (law) => ({ isDefined: isDefinedLaw(law) }),
-  (error: unknown) => ({ why: error instanceof Error ? error.message : String(error) }),
+  (error: unknown) => ({ why: messageOf(error) }),
 )
 writeSync(ANSWER_FD, JSON.stringify(found))
 process.exit()

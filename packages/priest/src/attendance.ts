@@ -10,6 +10,7 @@ import {
   type Seat,
   TIMING,
 } from '@paxon/synod'
+import { majorityOf } from '@paxon/wire'
 
 /** A peer counts as absent once a message from it has been awaited for this many election timeouts. */
 const SILENT_ELECTIONS = 2
@@ -79,7 +80,7 @@ export class Attendance {
       if (absence !== null) absent.push(absence)
     }
     const seats = roll.length
-    return { seats, majority: Math.floor(seats / 2) + 1, present: seats - absent.length, absent }
+    return { seats, majority: majorityOf(seats), present: seats - absent.length, absent }
   }
 
   /** The number of connected learners, whose names are on no roll. */

@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { asErrno, isTemporaryError, replaceFile } from '@paxon/ledger'
+import { asErrno, errorCode, isTemporaryError, replaceFile } from '@paxon/ledger'
 import { fileJson, ParliamentError } from '@paxon/wire'
 
 /** Exit code of a priest that was started with wrong options. */
@@ -127,8 +127,7 @@ export function stoppedFile(folder: string): StoppedNote {
 }
 
 /** Avoids `instanceof Error`, which is false for file system errors inside jest. */
-const isMissing = (error: unknown): boolean =>
-  typeof error === 'object' && error !== null && 'code' in error && ['ENOENT', 'ENOTDIR'].includes(String(error.code))
+const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(errorCode(error) ?? '')
 
 const temporarilyUnreadable = ({ message }: Error): ParliamentError =>
   new ParliamentError(

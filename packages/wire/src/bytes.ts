@@ -3,6 +3,7 @@ import { decodeUtf8, encodeUtf8, encodeUtf8Into } from '@paxon/law'
 /** Both Node and browsers have it, but this package compiles with the types of neither. */
 declare const TextDecoder: new (label: string, options: { fatal: boolean }) => { decode(bytes: Uint8Array): string }
 
+export { joined } from '@paxon/law'
 export const utf8 = encodeUtf8
 
 /**

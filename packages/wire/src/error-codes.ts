@@ -207,3 +207,7 @@ export function nameValue(given: unknown): string {
 
 export const isThenable = <T>(given: T | PromiseLike<T>): given is PromiseLike<T> =>
   typeof given === 'object' && given !== null && 'then' in given && typeof given.then === 'function'
+
+/** The message of whatever was thrown. It avoids `instanceof Error`, which is false for errors of another realm. */
+export const messageOf = (error: unknown): string =>
+  typeof error === 'object' && error !== null && 'message' in error ? String(error.message) : String(error)

@@ -28,6 +28,7 @@
  * - docs/internals/README.md: the vocabulary
  */
 
+export * from './amount-texts.js'
 export * from './bytes.js'
 export * from './citizen-messages.js'
 export * from './clients/client-list.js'
@@ -63,7 +64,6 @@ export * from './round-trip.js'
 export * from './samples.js'
 export * from './schemas.js'
 export * from './shell/shell-lines.js'
-export * from './size-text.js'
 export * from './user-input/options.js'
 export * from './user-input/spelling.js'
 export * from './user-input/user-text.js'

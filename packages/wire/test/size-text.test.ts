@@ -1,4 +1,4 @@
-import { sizeText } from '../src/size-text.js'
+import { sizeText } from '../src/amount-texts.js'
 
 test.each([
   [0, '0 B'],

@@ -1,4 +1,4 @@
-import { type HealthReport, type Note, runbookAt, SAMPLE_MS } from '@paxon/wire'
+import { type HealthReport, majorityOf, type Note, runbookAt, SAMPLE_MS } from '@paxon/wire'
 import { asSentence } from '../scene/explain.js'
 import { limitsText, type TeamUse } from './account-use.js'
 import type { Life } from './hour.js'
@@ -67,7 +67,7 @@ export function bannerOf(
  */
 function hasNoSpare(priests: readonly LivePriest[], { code, present, seats }: HealthReport): boolean {
   const areAllKnown = seatedOf(priests).every((priest) => priest.silence === null || isDown(priest))
-  return code === null && areAllKnown && present < seats && present === Math.floor(seats / 2) + 1
+  return code === null && areAllKnown && present < seats && present === majorityOf(seats)
 }
 
 /**

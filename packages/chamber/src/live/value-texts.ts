@@ -12,13 +12,6 @@ export const countText = (count: number): string =>
 export const countOf = (count: number, one: string, many = `${one}s`): string =>
   `${countText(count)} ${count === 1 ? one : many}`
 
-export function timeText(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / 1_000))
-  if (seconds < 120) return `${seconds} s`
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
-  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`
-}
-
 /** Formats a date in UTC, like the logs and commands. */
 export const dateText = (iso: string | null): string =>
   iso === null ? 'no date' : `${iso.slice(0, 19).replace('T', ' ')}\u00a0UTC`

@@ -1,3 +1,4 @@
+import { majorityOf } from '@paxon/wire'
 import type { Act } from '../acting/acts.js'
 import { type Play, perform } from '../acting/perform.js'
 import { TOURS, type TourName } from '../acting/tours.js'
@@ -201,7 +202,7 @@ export class ActedPage {
       return html('label', { title: meaning }, label, input)
     }
     if (play.kind === 'stage') {
-      const majority = Math.floor(play.priests / 2) + 1
+      const majority = majorityOf(play.priests)
       const wait = html('button', { type: 'button', title: TIME }, 'Let time go by')
       wait.addEventListener('click', () => this.act({ do: 'wait' }))
       return form.replaceChildren(

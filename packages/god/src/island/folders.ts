@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, mkdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Disk, lockedDescriptor, lockHolder } from '@paxon/ledger'
-import { commandLine, ParliamentError } from '@paxon/wire'
+import { commandLine, messageOf, ParliamentError } from '@paxon/wire'
 
 type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder' | 'keepOutOfGit'>
 
@@ -114,7 +114,3 @@ export function requireWritable(folders: readonly string[]): void {
   for (const folder of folders)
     if (existsSync(folder)) withFolder(folder, () => accessSync(`${folder}/.`, R_OK | W_OK | X_OK))
 }
-
-/** Inside jest, errors of the file system are not `instanceof Error`. */
-const messageOf = (error: unknown): string =>
-  typeof error === 'object' && error !== null && 'message' in error ? String(error.message) : String(error)

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { isDiskFullError, replaceFile } from '@paxon/ledger'
+import { errorCode, isDiskFullError, replaceFile } from '@paxon/ledger'
 import { ISLAND_NAMES, isName, type Name } from '@paxon/synod'
 import { fileJson, isAddress, nameValue, ParliamentError } from '@paxon/wire'
 
@@ -197,5 +197,4 @@ const isPidOrNull = (json: unknown): json is number | null =>
   json === null || (Number.isSafeInteger(json) && Number(json) > 0)
 
 /** Inside jest, errors of the file system are not `instanceof Error`. */
-const codeOf = (error: unknown): string =>
-  typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : String(error)
+const codeOf = (error: unknown): string => errorCode(error) ?? String(error)

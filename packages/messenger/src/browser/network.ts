@@ -1,5 +1,4 @@
-import type { Optional } from '@paxon/wire'
-import { bytesOf, copyParts, SUBPROTOCOL } from '@paxon/wire'
+import { joined, messageOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
 import { type Clock, limitExchange, systemClock } from '../clocks.js'
 import {
   BROKEN,
@@ -139,7 +138,7 @@ export class BrowserNetwork implements Network {
     try {
       return new Socket(url, SUBPROTOCOL)
     } catch (error) {
-      return error instanceof Error ? error.message : String(error)
+      return messageOf(error)
     }
   }
 }
@@ -189,7 +188,7 @@ export class BrowserConnection implements Connection {
 
   send(parts: FrameParts): boolean {
     if (this.ended !== null || this.socket.readyState !== OPEN) return true
-    this.socket.send(joined(parts))
+    this.socket.send((parts.length === 1 && parts[0]) || joined(parts))
     if (this.drainCheck === null && this.bufferedBytes > this.highWaterBytes) this.checkDrainLater()
     return this.drainCheck === null
   }
@@ -251,12 +250,4 @@ export class BrowserConnection implements Connection {
     this.isOver = true
     this.onClose(this.ended ?? reason)
   }
-}
-
-function joined(parts: FrameParts): Uint8Array {
-  const [only] = parts
-  if (only !== undefined && parts.length === 1) return only
-  const frame = new Uint8Array(bytesOf(parts))
-  copyParts(frame, 0, parts)
-  return frame
 }

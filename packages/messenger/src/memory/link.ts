@@ -1,4 +1,4 @@
-import { bytesOf, copyParts } from '@paxon/wire'
+import { joined } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import {
   BROKEN,
@@ -172,6 +172,7 @@ export class MemoryConnection implements Connection {
 
   send(parts: FrameParts): boolean {
     if (this.state !== 'open') return true
+    // The parts are copied, so that neither end sees the other's memory.
     this.outgoing.send({ kind: 'frame', frame: joined(parts) })
     if (this.bufferedBytes > this.options.highWaterBytes) this.isFull = true
     return !this.isFull
@@ -328,11 +329,4 @@ export class MemoryLink {
     this.there.deliver()
     this.back.deliver()
   }
-}
-
-/** The parts are copied, so that neither end sees the other's memory. */
-function joined(parts: FrameParts): Uint8Array {
-  const frame = new Uint8Array(bytesOf(parts))
-  copyParts(frame, 0, parts)
-  return frame
 }

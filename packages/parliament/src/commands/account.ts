@@ -8,10 +8,10 @@ import type {
   ListedAccount,
 } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { cleanText, ParliamentError, quoted, sizeText, timeText } from '@paxon/wire'
+import { cleanText, counted, ParliamentError, quoted, sizeText, timeText } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
-import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { quotaText } from '../output/status-table.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'

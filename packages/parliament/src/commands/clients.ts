@@ -2,6 +2,7 @@ import { withoutControls } from '@paxon/law'
 import {
   type ClientList,
   clientLabel,
+  counted,
   isBystander,
   type ListedClient,
   ParliamentError,
@@ -9,7 +10,7 @@ import {
   timeText,
 } from '@paxon/wire'
 import { command } from '../define-command.js'
-import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
 import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'

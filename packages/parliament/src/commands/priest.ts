@@ -12,7 +12,7 @@ import {
   type StoppedNote,
   stoppedFile,
 } from '@paxon/priest'
-import { ParliamentError } from '@paxon/wire'
+import { messageOf, ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { afterPausing } from '../ending-note.js'
 import { forCommandLine } from '../output/advice.js'
@@ -155,8 +155,6 @@ function reportedLeftovers(log: Log): Leftovers {
     )
   })
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /** Maps a fatal error to an exit code. Returns null for a usage error, which the caller rethrows. */
 function exitCodeOf(error: unknown): number | null {

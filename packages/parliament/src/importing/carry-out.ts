@@ -11,17 +11,9 @@ import {
   writePlan,
 } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { ParliamentError, quoted } from '@paxon/wire'
+import { counted, ParliamentError, quoted } from '@paxon/wire'
 import { advice } from '../output/advice.js'
-import {
-  counted,
-  EXIT,
-  print,
-  printFailure,
-  printLines,
-  printNote,
-  progressLine,
-} from '../output/print-and-exit-codes.js'
+import { EXIT, print, printFailure, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { noteUnknown, notingUntil, spanText, undoLine } from '../output/undo-line.js'
 import { lackOfRoom } from './room.js'
 

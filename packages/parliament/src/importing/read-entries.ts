@@ -1,6 +1,5 @@
 import { createReadStream, statSync } from 'node:fs'
-import { fileText, ParliamentError, quoted } from '@paxon/wire'
-import { counted } from '../output/print-and-exit-codes.js'
+import { counted, fileText, ParliamentError, quoted } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
 import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'

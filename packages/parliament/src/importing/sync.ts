@@ -1,6 +1,6 @@
 import { type Citizen, commonPrefix, LEFT_OUT, type Plan, planSync, progressKind } from '@paxon/citizen'
-import { ParliamentError, quoted } from '@paxon/wire'
-import { counted, printNote } from '../output/print-and-exit-codes.js'
+import { counted, ParliamentError, quoted } from '@paxon/wire'
+import { printNote } from '../output/print-and-exit-codes.js'
 import { carryOut, printPlan } from './carry-out.js'
 
 export interface Sync {

@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { ParliamentError } from '@paxon/wire'
+import { majorityOf, ParliamentError } from '@paxon/wire'
 
 /** How long a failed command waits for the count of reachable priests. */
 const ASK_MS = 1_000
@@ -25,7 +25,7 @@ export async function attendanceAfter(
   if (!status?.seats?.length) return null
   const { name, seats } = status
   const present = seats.filter((seat) => seat.present).length
-  const majority = Math.floor(seats.length / 2) + 1
+  const majority = majorityOf(seats.length)
   if (code === 'OUTCOME_UNKNOWN' && present >= majority) return null
   return `Priest ${name} counts ${present} of ${seats.length} present, a majority needs ${majority}.`
 }

@@ -1,4 +1,5 @@
 import type { OldLeases } from '@paxon/law'
+import { counted } from '@paxon/wire'
 
 /** Lists the locks and leases that a restored or refounded parliament inherited, or dropped with `--end-leases`. */
 export function oldLeasesText({ ended, count, leases, holders }: OldLeases): string[] {
@@ -22,5 +23,3 @@ export function oldLeasesText({ ended, count, leases, holders }: OldLeases): str
     ...more(count.leases, leases.length, 'other lease'),
   ]
 }
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`

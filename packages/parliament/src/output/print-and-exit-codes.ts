@@ -186,9 +186,6 @@ export function printNote(text: string): void {
   process.stderr.write(`parliament: ${forReader(process.stderr, text)}\n`)
 }
 
-/** Formats a count, such as `1 key` or `2 keys`. */
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
-
 export function printText(text: string): void {
   process.stdout.write(text)
 }

@@ -2,6 +2,7 @@ import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import {
   changeOf,
+  counted,
   type fullestPrefixes,
   judgeHealth,
   lawTrouble,
@@ -15,7 +16,6 @@ import {
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { advice } from './advice.js'
 import { coloured, type Style } from './colours.js'
-import { counted } from './print-and-exit-codes.js'
 
 const HEADS = [
   '',

@@ -6,7 +6,7 @@ import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import { lawObjection } from '@paxon/priest'
-import { ParliamentError } from '@paxon/wire'
+import { messageOf, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { programPath } from '../programs.js'
 import { helperFlags } from '../signals.js'
@@ -29,7 +29,7 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
   } catch (error) {
     if (!existsSync(path))
       throw new ParliamentError('USAGE', `there is no file ${path}: name the module of your law with --law`)
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOf(error)
     // For a UTF-16 file Node only reports an unexpected token, so add a hint.
     const isMisread = error instanceof SyntaxError && !isUtf8(readFileSync(path))
     throw notLoaded(path, isMisread ? `${why}; the file is not UTF-8: save it as that` : why, error)

@@ -8,6 +8,7 @@ import {
   type Run,
   sameBallot,
 } from '@paxon/synod'
+import { bytesOf } from '@paxon/wire'
 
 /**
  * A commit notice ("passed up to n") carries only the number n, but its line in the message trace also lists the
@@ -122,12 +123,6 @@ export class DecreesBegun {
     this.lastMessage = null
     this.lastPassed = null
   }
-}
-
-function bytesOf(decrees: readonly Decree[]): number {
-  let bytes = 0
-  for (const { length } of decrees) bytes += length
-  return bytes
 }
 
 interface PendingRun extends Run {

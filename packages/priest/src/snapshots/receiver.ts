@@ -1,6 +1,7 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { isArriving, type Name, type TransitOf } from '@paxon/synod'
+import { messageOf } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type Held, type Piece, type PieceWanted, startsIn } from './snapshot-messages.js'
@@ -229,7 +230,7 @@ export class SnapshotReceiver {
   }
 
   private failed({ number }: SnapshotInfo, error: unknown): void {
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOf(error)
     this.options.log.warn(
       { event: 'snapshot not received', number, why },
       `could not receive the snapshot as of decree ${number}, and tries again: ${why}`,

@@ -1,5 +1,6 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
+import { messageOf } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { type CopiedStore, SnapshotPieces } from './pieces.js'
 
@@ -194,7 +195,7 @@ export class SnapshotSaver {
 
   private failed(number: number, error: unknown, isOfLaw = false): void {
     this.lastFailure = { number, isOfLaw, error, at: this.options.clock.now() }
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOf(error)
     const text = `could not save the snapshot of the law as of decree ${number}, and will try the next one: ${why}`
     this.options.log.warn({ event: 'snapshot not saved', number, why }, text)
     if (this.current?.number === number) {

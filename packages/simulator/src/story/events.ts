@@ -1,4 +1,5 @@
 import type { Message } from '@paxon/synod'
+import { counted } from '@paxon/wire'
 
 /** One decree in a ledger: its number and its text. */
 export type LedgerLine = readonly [number: number, decree: string]
@@ -146,8 +147,6 @@ const hearsText = ({ priest, from, text }: { priest: string; from: string; text:
 
 const messengersText = (share: string): string =>
   `Messengers lose ${share} of the letters, repeat ${share} and deliver ${share} late.`
-
-const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`
 
 const percent = (share: number): string => `${Math.round(share * 100)} %`
 

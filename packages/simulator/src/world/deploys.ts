@@ -1,5 +1,5 @@
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type State } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { majorityOf, ParliamentError } from '@paxon/wire'
 import type { Plan } from '../faults/plan.js'
 import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
@@ -175,7 +175,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   private async differ(): Promise<void> {
     const { chance, hosts, release, world } = this
     world.trace.log(world.scheduler.now, 'team', 'deploy: a law that differs')
-    const present = hosts.slice(0, Math.floor(hosts.length / 2) + 1)
+    const present = hosts.slice(0, majorityOf(hosts.length))
     const odd = [chance.pick(present)]
     await this.deploy({ ...release, flaw: 'differs' }, odd)
     while (!hosts.every(({ status }) => status?.state === 'legislator')) await this.wait(100)

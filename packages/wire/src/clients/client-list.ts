@@ -170,13 +170,6 @@ export function latestUses<T extends Program>(uses: readonly T[]): T[] {
   return [...latest.values()]
 }
 
-/** Formats a duration in whole seconds, minutes or hours, rounded down. */
-export function timeText(ms: number): string {
-  const seconds = Math.floor(ms / 1_000)
-  if (seconds < 120) return `${seconds} s`
-  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
-}
-
 /** How many lock names, and how many leases, a client's row lists by default. */
 export const CLIENT_SAMPLES_MAX = 8
 

@@ -1,8 +1,8 @@
 import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
+import { sizeText } from '../amount-texts.js'
 import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
 import { showInvisible } from '../error-codes.js'
-import { sizeText } from '../size-text.js'
 import { rollOf, standingOf } from './roll-standing.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 

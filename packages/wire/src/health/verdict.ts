@@ -162,7 +162,7 @@ const UNSTEADY = 'most priests heard no president when they were asked, as durin
 
 const CAUSES: Partial<Record<ErrorCode, Problem['problem']>> = { DISK_FULL: 'disk', OVERLOADED: 'load' }
 
-const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
+export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
 
 /** Returns why a write would fail, judging by the statuses alone; null if it would pass. */
 function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readonly why: string } | null {

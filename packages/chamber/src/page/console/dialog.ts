@@ -1,3 +1,4 @@
+import { messageOf } from '@paxon/wire'
 import { oneLine } from '../../live/value-texts.js'
 import { breakable, button, byId, type Child, html } from '../elements.js'
 
@@ -22,8 +23,6 @@ export function reopen(dialog: HTMLDialogElement): void {
   dialog.showModal()
 }
 
-export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
-
 /**
  * Asks for confirmation of a destructive action, with the focus on Cancel.
  * @param act resolves with a failure message, or null on success
@@ -47,7 +46,7 @@ export function askFirst(
   )
   async function run(): Promise<void> {
     yes.disabled = true
-    const failure = await act().catch(textOf)
+    const failure = await act().catch(messageOf)
     if (failure === null) return dialog.close()
     reopen(dialog)
     answer.textContent = oneLine(failure)

@@ -1,10 +1,10 @@
 import type { Got } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
+import { messageOf, timeText } from '@paxon/wire'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
 import { mayWrite, type Viewer } from '../../live/team.js'
-import { timeText } from '../../live/value-texts.js'
 import { button, html } from '../elements.js'
-import { askFirst, openDialog, textOf } from './dialog.js'
+import { askFirst, openDialog } from './dialog.js'
 import { showKeyPast } from './past.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
@@ -100,7 +100,7 @@ class Editor {
       if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
       else this.showConflict(await this.viewer.citizen.get(key))
     } catch (error) {
-      this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : textOf(error)
+      this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : messageOf(error)
     }
     this.save.disabled = false
     this.answer.focus()
@@ -153,7 +153,7 @@ export async function editKey(
     return new Editor(viewer, key, await viewer.citizen.get(key, { level }), draft ?? null).dialog
   } catch (error) {
     const close = button('Close', () => dialog.close())
-    const dialog = openDialog(key, html('p', { role: 'alert', class: 'bad' }, textOf(error)), close)
+    const dialog = openDialog(key, html('p', { role: 'alert', class: 'bad' }, messageOf(error)), close)
     return dialog
   }
 }

@@ -1,7 +1,7 @@
-import { STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
+import { STORE_WARN_PERCENT, sizeText, timeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { type Happening, storeOf } from '../../live/history.js'
-import { countOf, timeText } from '../../live/value-texts.js'
+import { countOf } from '../../live/value-texts.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { quotaBar } from './teams.js'
 

@@ -1,13 +1,21 @@
 import type { ListedLock, LockHolder } from '@paxon/citizen'
 import { systemClock } from '@paxon/messenger'
-import { type ClientIdentity, type ClientList, clientLabel, keeperLabel, leasesOf, withClients } from '@paxon/wire'
+import {
+  type ClientIdentity,
+  type ClientList,
+  clientLabel,
+  keeperLabel,
+  leasesOf,
+  timeText,
+  withClients,
+} from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { ROWS } from '../../live/keys.js'
 import { pauseOf } from '../../live/live-scene.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
 import { mayWrite } from '../../live/team.js'
 import { CLIENTS_MS } from '../../live/use-reading.js'
-import { countText, oneLine, timeText } from '../../live/value-texts.js'
+import { countText, oneLine } from '../../live/value-texts.js'
 import { breakable, button, type Child, html, remark, table } from '../elements.js'
 import { clientLink, untoldNotes } from './clients.js'
 import { askFirst } from './dialog.js'

@@ -1,4 +1,5 @@
 import { systemClock } from '@paxon/messenger'
+import { messageOf } from '@paxon/wire'
 import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../live/banner.js'
 import { type Facts, isOutdated } from '../../live/facts.js'
 import { Follower } from '../../live/follower.js'
@@ -20,7 +21,6 @@ import { showLedgers } from '../panels.js'
 import { showMenu } from '../popup-menu.js'
 import { Access } from './access.js'
 import { ClientsView, showBusiest } from './clients.js'
-import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
 import { showHappenings, showStore } from './health.js'
 import { HourPanel } from './hour-panel.js'
@@ -138,7 +138,7 @@ class LivePage {
     try {
       this.follow(secret)
     } catch (error) {
-      this.askSecret(textOf(error))
+      this.askSecret(messageOf(error))
     }
   }
 
@@ -326,7 +326,7 @@ class LivePage {
     form.onsubmit = async (event) => {
       event.preventDefault()
       answer.value = '…'
-      answer.value = await write(key.value, value.value).catch(textOf)
+      answer.value = await write(key.value, value.value).catch(messageOf)
     }
   }
 

@@ -1,6 +1,7 @@
+import { messageOf } from '@paxon/wire'
 import { oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, patch, remark } from '../elements.js'
-import { openDialog, textOf } from './dialog.js'
+import { openDialog } from './dialog.js'
 
 const ITEMS_SHOWN = 20
 
@@ -46,7 +47,7 @@ export class PagedDialog {
     this.reading = new AbortController()
     const { signal } = this.reading
     Object.assign(this.answer, { className: '', textContent: `${news} The history is being read…` })
-    const text = await read(signal).catch((error) => `The history was not read: ${textOf(error)}`)
+    const text = await read(signal).catch((error) => `The history was not read: ${messageOf(error)}`)
     if (!signal.aborted)
       Object.assign(this.answer, { className: text && 'bad', textContent: oneLine(`${news} ${text}`.trim()) })
   }

@@ -1,8 +1,8 @@
+import { messageOf } from '@paxon/wire'
 import { absenceOf, type LivePriest } from '../../live/live-scene.js'
 import { stateOf } from '../../live/priest-rows.js'
 import type { Drawing } from '../drawing.js'
 import { type MenuItem, showMenu } from '../popup-menu.js'
-import { textOf } from './dialog.js'
 
 const LABELS: Readonly<Record<string, string>> = {
   absent: 'Cut it off: make it absent',
@@ -36,7 +36,7 @@ export function actionsFor(priest: LivePriest, acting: Acting): MenuItem[] {
 async function perform(priest: string, change: string, { token, drawing, onChanged }: Acting): Promise<void> {
   const why = await fetch('priests', { method: 'POST', body: JSON.stringify({ token, priest, change }) }).then(
     async (answer) => (answer.ok ? null : await answer.text()),
-    textOf,
+    messageOf,
   )
   if (why === null) return void onChanged()
   const at = drawing.element.querySelector(`[data-priest^="${CSS.escape(priest)}"]`)

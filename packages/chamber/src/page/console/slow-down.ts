@@ -1,11 +1,11 @@
 import { type Account, Citizen } from '@paxon/citizen'
-import type { ListedClient } from '@paxon/wire'
+import { type ListedClient, messageOf } from '@paxon/wire'
 import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
 import { circumstancesOf } from '../../live/use-reading.js'
 import { oneLine } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
-import { askFirst, openDialog, textOf } from './dialog.js'
+import { askFirst, openDialog } from './dialog.js'
 import { hrefOf } from './place.js'
 
 // The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
@@ -53,7 +53,7 @@ export async function askToSlow(follower: Follower, name: string): Promise<void>
     dialog.close()
     askForLimits(follower, title, account, proposedLimits(account, list))
   } catch (error) {
-    Object.assign(said, { className: 'bad', textContent: oneLine(`The account was not read: ${textOf(error)}`) })
+    Object.assign(said, { className: 'bad', textContent: oneLine(`The account was not read: ${messageOf(error)}`) })
   }
 }
 

@@ -10,9 +10,10 @@ import {
   type Watched,
   writePlan,
 } from '@paxon/citizen'
+import { messageOf } from '@paxon/wire'
 import { countText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, remark } from '../elements.js'
-import { reopen, textOf } from './dialog.js'
+import { reopen } from './dialog.js'
 import { difference } from './difference.js'
 import { PagedDialog } from './paged-dialog.js'
 
@@ -84,7 +85,7 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
       const isGiven = decrees.from === oldest && decrees.to === newest
       const spans = isGiven ? given.map((decree) => ({ from: decree, to: decree })) : decrees
       const made = await planUndo(citizen, what, spans, { signal }).catch((error) => {
-        throw trouble === '' ? error : new Error(`${textOf(error)} ${trouble}`)
+        throw trouble === '' ? error : new Error(`${messageOf(error)} ${trouble}`)
       })
       signal.throwIfAborted()
       parts = partsOf(made)
@@ -102,7 +103,7 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
       ({ changes, conflict }) =>
         conflict &&
         `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}. This is the new plan.`,
-      (error) => `The undo has failed: ${textOf(error)}`,
+      (error) => `The undo has failed: ${messageOf(error)}`,
     )
     onWritten(
       trouble === null ? `The undo has changed ${keysText(parts.flatMap(({ changes }) => changes).length)}.` : '',

@@ -1,7 +1,6 @@
 import { type PriestAnswer, slowLookupText } from '@paxon/messenger'
-import type { CharterFile, LoadedCharter } from '@paxon/wire'
+import { type CharterFile, counted, type LoadedCharter } from '@paxon/wire'
 import { statusIn } from '../../commands/ask-all-priests.js'
-import { counted } from '../../output/print-and-exit-codes.js'
 import type { Found, Visit } from './find-priests.js'
 import type { LocalCharter } from './local-charter.js'
 

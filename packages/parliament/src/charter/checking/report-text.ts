@@ -1,7 +1,6 @@
 import { withoutControls } from '@paxon/law'
-import { shellWord, timeText } from '@paxon/wire'
+import { counted, shellWord, timeText } from '@paxon/wire'
 import { advice, forCompose } from '../../output/advice.js'
-import { counted } from '../../output/print-and-exit-codes.js'
 import type { Charter } from '../charter.js'
 import type { Compared } from './differences.js'
 import type { AuthorityStage, SecretStage, Step } from './next-step.js'
