@@ -2,7 +2,8 @@ import { closeSync, constants, mkdirSync, openSync, renameSync, statSync, write,
 import { dirname } from 'node:path'
 import { statOf } from '../stat-of.js'
 
-// Writes a priest's log to a pipe or a file, and rotates the file when it is full.
+// Writes a priest's log to a pipe or a file, and rotates the file when it is full. rotating-file-stream is not used:
+// it loses its last lines when the process exits, and stops for good after one failed write, as on a full disk.
 
 /** How many characters are buffered for a stalled reader. Further lines are dropped. */
 export const WAITING_MAX = 4 * 1024 * 1024
