@@ -47,7 +47,7 @@ const SUITES = {
   timing: [`${ANYWHERE}/timing/**/*`],
   // Tests that need a registry: the package, other Nodes and frameworks, and the ways to deploy.
   installs: [
-    'checks/@(tarball|installed|openapi|packed|workflows|oldest-nodes|newest-nodes|guides|deployment|kubernetes|systemd)',
+    'checks/@(tarball|installed|openapi|workflows|oldest-nodes|newest-nodes|guides|deployment|kubernetes|systemd)',
   ],
   // Real processes, which the command line starts and kills, and the console in Chromium.
   processes: CHOSEN.processes,

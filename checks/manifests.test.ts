@@ -17,23 +17,19 @@ const sideEffects: Readonly<Record<string, readonly string[]>> = {
 /** An entry of `exports`. The types come first, because the first condition that fits is used. */
 const entry = (index: string) => `{"types":"./dist/${index}.d.ts","default":"./dist/${index}.js"}`
 
-test.each(names)('package.json of @paxon/%s has what a published package needs', (name) => {
+test.each(names)('package.json of @paxon/%s is private, and has its entry points and exact dependencies', (name) => {
   const manifest = JSON.parse(read(`packages/${name}/package.json`))
   const { exports, dependencies, ...rest } = manifest
   expect(rest).toEqual({
     name: `@paxon/${name}`,
     description: expect.any(String),
     version: repository.version,
-    license: repository.license,
+    private: true,
     type: 'module',
-    engines: repository.engines,
     // For TypeScript with `"module": "commonjs"`, which does not read `exports`.
     main: './dist/index.js',
     types: './dist/index.d.ts',
-    scripts: { prepack: name === 'chamber' ? 'tsc -b && node ../../scripts/build-chamber.js' : 'tsc -b' },
-    files: name === 'parliament' ? ['bin', 'dist', 'src'] : ['dist', 'src'],
     sideEffects: sideEffects[name] ?? false,
-    publishConfig: { access: 'public' },
     ...(name === 'parliament' ? { bin: { parliament: 'bin/parliament.js' } } : {}),
   })
   const main = entry('index')
@@ -56,10 +52,6 @@ test('package.json of paxon has the dependencies of all packages', () => {
   // Only the page uses diff and uPlot, and its script has copies. So users need not install them.
   const { diff, uplot } = repository.devDependencies
   expect({ ...repository.dependencies, diff, uplot }).toEqual(Object.fromEntries(others))
-})
-
-test.each(names)('@paxon/%s has a copy of the LICENSE, since npm does not pack the one of the repository', (name) => {
-  expect(read(`packages/${name}/LICENSE`)).toBe(read('LICENSE'))
 })
 
 test('package-lock.json has the optional packages of every platform, without which `npm ci` of npm 11 fails', () => {

@@ -13,7 +13,8 @@ const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages
 describe('scripts/set-version.js', () => {
   const paths = [
     ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json', 'packages/wire/src/release.ts'],
-    ...['.', ...workspaces].flatMap((folder) => [join(folder, 'package.json'), join(folder, 'README.md')]),
+    ...['.', ...workspaces].map((folder) => join(folder, 'package.json')),
+    'README.md',
     ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).flatMap((name) =>
       name.endsWith('.md') ? [`docs/${name}`] : [],
     ),
@@ -30,7 +31,7 @@ describe('scripts/set-version.js', () => {
   const changedPaths = () => paths.filter((path) => read(path, copy) !== read(path))
 
   test('sets the version everywhere, leaves those of other packages, and can set it back', () => {
-    const page = (shown: string) => `paxon-${shown}.tgz paxon-law-${shown}.tgz --version → ${shown}; since 0.0.1\n`
+    const page = (shown: string) => `paxon-${shown}.tgz --version → ${shown}; since 0.0.1\n`
     writeFileSync(join(copy, 'docs/new.md'), page('0.0.1'))
     expect(setVersion('99.88.77').status).toBe(0)
     const lock = JSON.parse(read('package-lock.json', copy))

@@ -22,6 +22,8 @@ const OFFERED = [
   'defineLaw',
   'Refused',
 ]
+/** Its other functions, classes and constants get one line each. */
+const EXPORTED = Object.keys(await import('../packages/parliament/dist/library.js'))
 /** Types that a program only hands on, or that another page explains. The page does not follow them. */
 const OPAQUE = new Set([
   ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost', 'Pages'],
@@ -44,13 +46,24 @@ export function libraryPage() {
   const types = sections.slice(OFFERED.length).sort((a, b) => (a.name < b.name ? -1 : 1))
   return [
     '# The library',
-    `This page has the docstrings of ${OFFERED.map(link).join(', ')}, which \`paxon\` exports, and of their [types](#types). [CLIENT](../programs/CLIENT.md) and [EMBEDDING](../programs/EMBEDDING.md) show how to use them.`,
+    `This page has the docstrings of ${OFFERED.map(link).join(', ')}, which \`paxon\` exports, and of their [types](#types). It also lists the [other exports](#other-exports). [CLIENT](../programs/CLIENT.md) and [EMBEDDING](../programs/EMBEDDING.md) show how to use them.`,
     ...sections.slice(0, OFFERED.length).flatMap(({ name, blocks }) => [`## ${name}`, ...blocks]),
+    '## Other exports',
+    'Their declarations in the package have the details.',
+    EXPORTED.filter((name) => !shown.has(name))
+      .map((name) => summaryLine(name, find(library, name)))
+      .join('\n'),
     '## Types',
     ...types.flatMap(({ name, blocks }) => [`### ${name}`, ...blocks]),
   ]
     .filter((block) => block !== '')
     .join('\n\n')
+}
+
+function summaryLine(name, { doc }) {
+  const [lead] = docBlocks(doc.replace(/(?:^|\s)@(?:param|returns|throws|example)\b.*/s, ''))
+  if (lead === undefined) throw new Error(`${name} needs a docstring.`)
+  return `- \`${name}\`: ${lead.split('\n')[0]}`
 }
 
 function classBlocks(name, { module, node, doc }) {

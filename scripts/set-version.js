@@ -13,7 +13,7 @@ const RELEASE = 'packages/wire/src/release.ts'
 const NUMBER = '(?:0|[1-9]\\d*)'
 const VERSION = `${NUMBER}\\.${NUMBER}\\.${NUMBER}`
 /** Pages show the version in the name of a tarball, and as the output of `--version`. */
-const SHOWN = new RegExp(`(?<=paxon-(?:[a-z]+-)?)${VERSION}(?=\\.tgz)|(?<=--version.* → )${VERSION}`, 'g')
+const SHOWN = new RegExp(`(?<=paxon-)${VERSION}(?=\\.tgz)|(?<=--version.* → )${VERSION}`, 'g')
 
 const [version = '', ...more] = process.argv.slice(2)
 if (!new RegExp(`^${VERSION}$`).test(version) || more.length > 0) {
@@ -25,7 +25,7 @@ const read = (path) => readFileSync(join(ROOT, path), 'utf8')
 const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
 const folders = ['', ...workspaces]
 const manual = readdirSync(join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'))
-const pages = [...folders.map((folder) => join(folder, 'README.md')), ...manual.map((name) => join('docs', name))]
+const pages = ['README.md', ...manual.map((name) => join('docs', name))]
 
 // All files are read before one is written, so that one which cannot be read leaves the others as they were.
 const texts = [

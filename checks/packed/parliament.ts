@@ -3,7 +3,7 @@ import { haveEnded } from '../../testing/processes/machine.js'
 import type { Sandbox } from './sandbox.js'
 
 /** Browsers may connect from pages of this origin. */
-export const ORIGIN = 'https://app.example'
+const ORIGIN = 'https://app.example'
 
 export type Parliament = Awaited<ReturnType<typeof startParliament>>
 
@@ -12,7 +12,7 @@ export async function startParliament(
   sandbox: Sandbox,
   cwd: string,
   dir: string,
-  command: readonly string[] = ['npx', '@paxon/parliament'],
+  command: readonly string[],
   origin = ORIGIN,
 ) {
   const cluster = new Cluster({ mode: 'up', command, dir, spawn: sandbox.optionsIn(cwd) })

@@ -25,7 +25,9 @@
  *
  * - docs/operations/CHAMBER.md: the user's guide
  * - docs/internals/MESSAGEBOOK.md: the trace format
- * - packages/chamber/README.md: an example, building and browser tests
+ *
+ * scripts/build-chamber.js bundles both pages into dist/site. `npx jest chamber/test/browser` tests them in Chromium,
+ * and `node packages/chamber/test/browser/take-pictures.js` renews the console's pictures in the manual.
  */
 export { type Act, actText, parseAct } from './acting/acts.js'
 export { type Play, perform } from './acting/perform.js'

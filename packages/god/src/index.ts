@@ -22,7 +22,6 @@
 
 export type { PriestAnswer } from '@paxon/messenger'
 export { ISLAND_NAMES } from '@paxon/synod'
-export { KILL_AFTER_MS as LEAVE_MS } from '@paxon/wire'
 export { type Access, askPatiently, askPriest } from './ask-priest.js'
 export { BackupSource } from './backup/backup-source.js'
 export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'

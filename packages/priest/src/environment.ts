@@ -77,6 +77,7 @@ function memoryLimits(): Pick<Environment, 'heapLimitBytes' | 'memoryBytes'> {
   return { heapLimitBytes, memoryBytes }
 }
 
+/** Returns a priest's `environment` in Node: the real clock and disk, and this network. */
 export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Environment => ({
   clock: systemClock,
   date: () => Date.now(),

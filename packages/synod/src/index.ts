@@ -22,6 +22,16 @@
  * `Founder` and `FoundingPriest` create a parliament. `Chronicle` records a run, to check it against the paper's
  * invariants.
  *
+ * In the terms of "Paxos Made Simple", NextBallot and LastVote are prepare and promise, BeginBallot and Voted are accept
+ * and accepted, a decree that has passed is chosen, and B3 is P2c. The folders:
+ *
+ * - president/: trying ballots, B3 and gaps, proposing, flow control, and confirming inquiries
+ * - decrees/: which decrees have passed, catching up, and the durable state
+ * - election/: heartbeats, standing, resigning, entering and leaving
+ * - membership/: the roll for each decree, and the readmission of a priest that has lost its ledger
+ * - founding/: decree 0
+ * - conditions/: the paper's conditions as predicates
+ *
  * Read messages.ts first, then voter.ts (acceptor), president/president.ts (proposer), decrees/decree-log.ts (log
  * positions) and legislator.ts (dispatch). packages/priest/src/loop.ts is the real driver. See also:
  *

@@ -21,6 +21,9 @@
  * - user-input/: checks of options, settings and files that people write
  * - shell/: quoting for suggested command lines
  *
+ * To add a field to a message between priests, add it to its type in synod. The table `MESSAGES` in peer-frame.ts then
+ * does not compile until it has the field too. Encoding, decoding and the tests follow that table.
+ *
  * Read frame.ts first, then citizen-messages.ts and peer-frame.ts. See also:
  *
  * - docs/internals/PROTOCOL.md: what the messages mean, feature levels and close codes

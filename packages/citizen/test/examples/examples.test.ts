@@ -3,7 +3,7 @@ import { order } from '../../../../examples/inventory/order.js'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 
-/** What the examples are made of, when something fails. The programs themselves run in checks/packed.test.ts. */
+/** What the examples are made of, when something fails. The programs themselves run in checks/installed.test.ts. */
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 

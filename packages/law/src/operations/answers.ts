@@ -86,6 +86,7 @@ export const readCasAnswer = (answer: Uint8Array): CasAnswer | Refusal => readAn
 export const readLimitAnswer = (answer: Uint8Array): LimitAnswer | Refusal => readAnswer(answer, isLimitAnswer)
 export const readPrefixLimitAnswer = (answer: Uint8Array): PrefixLimitAnswer | Refusal =>
   readAnswer(answer, isPrefixLimitAnswer)
+/** Decodes the answer of `KeyValueLaw` to a `getQuestion`. */
 export const readGetAnswer = (answer: Uint8Array): GetAnswer | Refusal => readAnswer(answer, isGetAnswer)
 export const readTransactAnswer = (answer: Uint8Array): TransactAnswer | Refusal => readAnswer(answer, isTransactAnswer)
 export const readLeaseAnswer = (answer: Uint8Array): LeaseAnswer | Refusal => readAnswer(answer, isLeaseAnswer)

@@ -77,7 +77,7 @@ export interface ListAnswer {
   readonly next: string | null
 }
 
-/** @throws RangeError if the key is over its limit */
+/** Encodes a read of one key, for `query` of `KeyValueLaw`. @throws RangeError if the key is over its limit */
 export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf({ op: 'get', key }))
 /** @throws RangeError if a key is over its limit, or the limit is not a positive integer */
 export const listQuestion = (list: ListRange): Uint8Array => encodeChecked(questionOf({ list }))

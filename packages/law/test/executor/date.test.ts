@@ -1,14 +1,13 @@
+import { plainPutJson } from '../../src/decree-json.js'
 import {
   DATES_LEVEL,
   decodeEnvelope,
-  decreeJsonString,
+  decreeJson,
   type Envelope,
   encodeDated,
   encodeEnvelope,
-  encodeEnvelopes,
   KeyValueLaw,
   LawExecutor,
-  PutJsonWriter,
   putBody,
   readDate,
   readTime,
@@ -57,11 +56,8 @@ test.each([
 })
 
 test('dated puts are written as plain puts, also among others', () => {
-  const decrees = [...encodeDated([put(1), put(2)], NOTE), ...encodeEnvelopes([put(3)]), dated(put(4))]
-  const target = Buffer.alloc(2_000)
-  const writer = new PutJsonWriter(target)
-  const end = decrees.reduce((at, decree, i) => writer.write(at, i + 1, decree), 0)
-  expect(target.toString('utf8', 0, end)).toBe(
-    decrees.map((decree, i) => `[${i + 1},${decreeJsonString(decree, KeyValueLaw.NAME)}],`).join(''),
+  const decrees = [...encodeDated([put(1), put(2)], NOTE), encodeEnvelope(put(3)), dated(put(4))]
+  expect(decrees.map(plainPutJson)).toEqual(
+    decrees.map((decree) => JSON.stringify(decreeJson(decree, KeyValueLaw.NAME))),
   )
 })

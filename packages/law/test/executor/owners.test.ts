@@ -5,8 +5,8 @@ import {
   decreeJson,
   decreeJsonString,
   type Envelope,
+  encodeDated,
   encodeEnvelope,
-  encodeEnvelopes,
   endBody,
   firstStateInPieces,
   firstStateOf,
@@ -79,7 +79,7 @@ describe('envelopes with an owner', () => {
 
   test('are read back, alone and among others, with their time', () => {
     const all = [{ ...petition, owner: 'billing' }, petition, { ...session, owner: 'x'.repeat(63) }]
-    expect(encodeEnvelopes(all).map(decodeEnvelope)).toEqual(all)
+    expect(encodeDated(all, null).map(decodeEnvelope)).toEqual(all)
     expect(all.map(encodeEnvelope).map(readTime)).toEqual([99, 99, 98])
   })
 

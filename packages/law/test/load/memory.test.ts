@@ -1,6 +1,6 @@
 import { bytesOf, CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.js'
 import { memoryInUse, retainedBytes } from '../../../../testing/memory.js'
-import { encodeEnvelopes, getQuestion, KeyValueLaw, LawExecutor, putBody, readGetAnswer } from '../../src/index.js'
+import { encodeDated, getQuestion, KeyValueLaw, LawExecutor, putBody, readGetAnswer } from '../../src/index.js'
 
 const MIB = 1024 * 1024
 const PART_BYTES = 40
@@ -22,10 +22,13 @@ class ViewLaw extends CountingLaw {
 /** A petition of session 1, proposed together with one of a MiB. */
 const besideLong = (seq: number, body: Uint8Array): Uint8Array => {
   const head = { kind: 'decree', session: 1, acked: 0, time: 0 } as const
-  const [decree] = encodeEnvelopes([
-    { ...head, seq, body },
-    { ...head, seq: seq + 1, body: new Uint8Array(MIB) },
-  ])
+  const [decree] = encodeDated(
+    [
+      { ...head, seq, body },
+      { ...head, seq: seq + 1, body: new Uint8Array(MIB) },
+    ],
+    null,
+  )
   return decree ?? new Uint8Array(0)
 }
 

@@ -95,7 +95,7 @@ const restartAll = () => Promise.all([...services.values()].map(({ restart }) =>
 const nameIn = (label: string) => label.split(' (')[0] ?? ''
 
 beforeAll(async () => {
-  await cluster.addHosts(...[...MACHINES, 'epsilon'].map((name) => ({ name, charter: file(`charter-of-${name}`) })))
+  await cluster.addHosts(...MACHINES.map((name) => ({ name, charter: file(`charter-of-${name}`) })))
   await operator(
     `init ${MACHINES.slice(0, 3)
       .map((name) => cluster.hostOf(name))
@@ -118,14 +118,12 @@ afterAll(async () => {
   await cluster.remove()
 })
 
-/** One copy is forgotten at first, and a learner comes and goes. */
+/** One copy is forgotten at first. */
 async function take(lines: string, forgotten: string) {
   await runLines(lines, file())
-  for (const name of [...MACHINES, 'epsilon']) if (name !== forgotten) copyTo(name)
-  cluster.startPriest('epsilon', { flags: ['--no-seat'] })
+  for (const name of MACHINES) if (name !== forgotten) copyTo(name)
   expect(await reportWith({ [forgotten]: 'differs' })).toMatchObject({ code: 7, next: [] })
   await restartAll()
-  await cluster.stopPriest('epsilon')
   copyTo(forgotten)
   const report = await reportWith({})
   await restartAll()

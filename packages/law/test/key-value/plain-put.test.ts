@@ -1,14 +1,7 @@
 import fc from 'fast-check'
 import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
-import {
-  decreeJsonString,
-  deleteBody,
-  KeyValueLaw,
-  PUT_JSON_HEAD_BYTES_MAX,
-  PutJsonWriter,
-  putBody,
-  shortPutBody,
-} from '../../src/index.js'
+import { plainPutJson } from '../../src/decree-json.js'
+import { decreeJson, deleteBody, KeyValueLaw, putBody } from '../../src/index.js'
 import { readOperation } from '../../src/operations/operations.js'
 
 const text = fc.string({
@@ -28,12 +21,6 @@ test('a put is the same bytes and says the same, plain or not', () => {
   )
 })
 
-test('a short put is one of up to 1 KiB that is plain', () => {
-  const longest = 'v'.repeat(1_024 - putBody('k', '').length)
-  expect(shortPutBody('k', longest)).toEqual(putBody('k', longest))
-  for (const value of [`${longest}v`, 'é', '"', '\u007f', 7]) expect(shortPutBody('k', value)).toBeNull()
-})
-
 test.each([
   [undefined, 'v'],
   ['k', undefined],
@@ -44,19 +31,7 @@ test.each([
   expect(() => putBody(key as string, value as string)).toThrow(RangeError)
 })
 
-const NUMBER = 7
-
-/** The JSON that is written for a decree at `at`; null for none. */
-function words(decree: Uint8Array, at = 3): string | null {
-  const target = new Uint8Array(at + decree.length + PUT_JSON_HEAD_BYTES_MAX)
-  const end = new PutJsonWriter(target).write(at, NUMBER, decree)
-  if (end < 0) return null
-  const text = Buffer.from(target.subarray(at, end)).toString()
-  const [, decreeWords] = /^\[7,(.*)\],$/.exec(text) ?? []
-  return decreeWords ?? text
-}
-
-const json = (decree: Uint8Array) => decreeJsonString(decree, KeyValueLaw.NAME)
+const json = (decree: Uint8Array) => JSON.stringify(decreeJson(decree, KeyValueLaw.NAME))
 
 test('a plain put is written as its JSON, wherever it lies', () => {
   const whole = fc.oneof(
@@ -69,7 +44,7 @@ test('a plain put is written as its JSON, wherever it lies', () => {
       const decree = petition(session, seq, putBody(key, value), { acked, time })
       const there = new Uint8Array(offset + decree.length + 1)
       there.set(decree, offset)
-      expect(words(there.subarray(offset, offset + decree.length))).toBe(json(decree))
+      expect(plainPutJson(there.subarray(offset, offset + decree.length))).toBe(json(decree))
     }),
   )
 })
@@ -81,7 +56,7 @@ test('no byte that JSON writes otherwise is taken for plain, wherever in the val
       body[body.length - 2 - 9 + place] = byte
       const decree = petition(4, 2, body)
       const isPlain = byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c
-      expect([byte, place, words(decree)]).toEqual([byte, place, isPlain ? json(decree) : null])
+      expect([byte, place, plainPutJson(decree)]).toEqual([byte, place, isPlain ? json(decree) : null])
     }
   }
 })
@@ -100,7 +75,7 @@ test.each([
   ['what is escaped', petition(4, 2, putBody('k', 'say "v"'))],
   ['no envelope', new Uint8Array(3)],
 ])('%s is left to others', (_, decree) => {
-  expect(words(decree)).toBeNull()
+  expect(plainPutJson(decree)).toBeNull()
 })
 
 test.each(['v', '"', '\\', '\n', 'é', '","value":"'])(
@@ -118,5 +93,5 @@ test.each(['v', '"', '\\', '\n', 'é', '","value":"'])(
 
 test('an empty value is a plain put too', () => {
   const decree = petition(4, 2, putBody('k', ''))
-  expect(words(decree)).toBe(json(decree))
+  expect(plainPutJson(decree)).toBe(json(decree))
 })
