@@ -65,6 +65,6 @@ test('paxon offers what the manual and the examples import from it', () => {
   const names = files
     .filter((path) => /\.(?:md|[jt]s)$/.test(path))
     .flatMap((path) => [...read(path).matchAll(imports)].flatMap(([, list = '']) => namesIn(list)))
-  expect(names).toContain('Priest')
+  expect(names).toContain('serve')
   expect(names.filter((name) => !namesIn(OFFERED).includes(name))).toEqual([])
 })

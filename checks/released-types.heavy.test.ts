@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { LAST } from '../packages/parliament/test/processes/released.js'
-import { programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
+import { LAST, programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
 import { writePrograms } from './released-types.js'
 
 /** Programs that compiled against the types of the last release compile against those of this build. */

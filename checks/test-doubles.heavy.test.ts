@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LAST } from '../packages/parliament/test/processes/released.js'
-import { programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
+import { LAST, programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
 
 /** A new member of an interface would break its test doubles, so new calls belong to classes with private members. */
 

@@ -9,6 +9,8 @@ import { builtProgram } from '../../scripts/build-stamp.cjs'
 
 /** The release that is being worked on. */
 export const THIS_BUILD = resolve(fileURLToPath(import.meta.url), '../../..')
+/** The release whose programs and types are kept, and its feature level. */
+export const LAST = { release: '0.14.0', level: 9 }
 const STORED = join(THIS_BUILD, 'chaos/released')
 /** Here a release finds the packages that others have written. */
 const UNPACKED = join(THIS_BUILD, 'node_modules/.cache/paxon-releases')

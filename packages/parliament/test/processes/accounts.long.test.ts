@@ -5,9 +5,10 @@ import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
+import { LAST } from '../../../../testing/processes/releases.js'
 import { outcomesOf, tried } from './limited-rights.js'
 import { RecordingProxy } from './recording-proxy.js'
-import { LAST, releasedService } from './released.js'
+import { releasedService } from './released.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)

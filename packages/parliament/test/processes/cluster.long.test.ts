@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { haveEnded } from '../../../../testing/processes/machine.js'
-import { programOf } from '../../../../testing/processes/releases.js'
-import { LAST } from './released.js'
+import { LAST, programOf } from '../../../../testing/processes/releases.js'
 
 /** What the other tests rely on, and would not notice if the harness failed to do it. */
 

@@ -5,8 +5,7 @@ import { constants } from 'node:perf_hooks'
 import { pathToFileURL } from 'node:url'
 import type { Citizen } from '@paxon/citizen'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { LAST } from './released.js'
+import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
 import { onTerminal, Terminal } from './terminal.js'
 
 /** Snapshots of many frames beside the last release, and the progress of long commands. */

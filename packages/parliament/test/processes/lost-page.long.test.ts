@@ -2,8 +2,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { LAST } from './released.js'
+import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
 
 /** The mark that reveals a lost page survives when two releases take turns on one ledger. */
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { LAST, releasedService } from './released.js'
+import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { releasedService } from './released.js'
 import { restart } from './upgrading.js'
 
 const OLD = LAST.release

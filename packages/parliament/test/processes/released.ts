@@ -11,8 +11,6 @@ export interface Release {
   readonly level: number
 }
 
-/** The release whose programs and types are kept. */
-export const LAST: Release = { release: '0.14.0', level: 9 }
 /** The releases since `serve` whose data are kept. Each other one stores nothing that the one before it did not. */
 export const WITH_DATA: readonly Release[] = [
   { release: '0.4.0', level: 5 },

@@ -8,8 +8,7 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { LAST } from './released.js'
+import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 
 /** Changes of the roll with gods and priests that are started one by one, as in containers. */
 

@@ -1,4 +1,4 @@
-import { LAST } from './released.js'
+import { LAST } from '../../../../testing/processes/releases.js'
 import { testUpgrade } from './upgrading.js'
 
 describe(`an island of ${LAST.release}`, () => testUpgrade('up'))

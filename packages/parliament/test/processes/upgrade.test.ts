@@ -1,4 +1,4 @@
-import { LAST } from './released.js'
+import { LAST } from '../../../../testing/processes/releases.js'
 import { testUpgrade } from './upgrading.js'
 
 describe(`a parliament of ${LAST.release}, with leases, locks and keys that expire,`, () => testUpgrade('serve'))

@@ -4,8 +4,8 @@ import { LATEST_LEVEL } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
-import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, LAST, releasedService, WITH_DATA } from './released.js'
+import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
+import { CitizenProcess, releasedService, WITH_DATA } from './released.js'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */

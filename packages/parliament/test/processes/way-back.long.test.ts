@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { RELEASE } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, LAST } from './released.js'
+import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { CitizenProcess } from './released.js'
 import { agree, startStored } from './upgrading.js'
 
 const SETTINGS = { 'config/fee': '1', 'config/zone': 'eu' }
