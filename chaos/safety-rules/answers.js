@@ -53,6 +53,21 @@ export const ANSWERS = [
     test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'is an unknown outcome, which is never tried again'],
   },
   {
+    name: 'unchecked-plain-get',
+    edit: ['packages/citizen/src/keys/plain-reads.ts', 'attempt.adopt(key, seen)', 'continue'],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'two calls of 3.5 s both count'],
+  },
+  {
+    name: 'two-versions-of-a-key',
+    edit: ['packages/citizen/src/keys/attempt.ts', ' else if (known.version !== seen.version) this.torn.add(key)', ''],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'does not hide that the first one'],
+  },
+  {
+    name: 'get-cached-by-first-run',
+    edit: ['packages/citizen/src/keys/plain-reads.ts', 'latest?.set(key, seen)', 'latest?.clear()'],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'takes the value from a cache'],
+  },
+  {
     name: 'unknown-as-503',
     edit: ['packages/http/src/error-statuses.ts', "error.outcome === 'unknown' ? 504 : ", ''],
     test: ['packages/http/test/statuses.test.ts', 'is 504 if and only if its outcome is unknown'],

@@ -75,8 +75,8 @@ export const WATCHES = [
     name: 'unconditional-commit',
     edit: [
       'packages/citizen/src/lasting/cursor-transaction.ts',
-      '[...reads].map(([key, { version }]) => ({ key, version }))',
-      '[...reads].filter(([key]) => key !== order.name).map(([key, { version }]) => ({ key, version }))',
+      '[...checked].map(([key, { version }]) => ({ key, version }))',
+      '[...checked].filter(([key]) => key !== order.name).map(([key, { version }]) => ({ key, version }))',
     ],
     test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
   },

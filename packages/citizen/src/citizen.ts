@@ -269,7 +269,7 @@ export class Citizen implements Record<StepName, unknown> {
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
-    return noteGet(this.#parts, key, options, get(this.#calls, key, options))
+    return noteGet(this.#parts, key, get(this.#calls, key, options))
   }
 
   /**

@@ -44,7 +44,6 @@ export interface Parts {
   readonly locks: LockTaker
   readonly named: NamedCalls
   readonly turns: Turns
-  readonly plainTurns: Turns
   readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
@@ -85,7 +84,7 @@ export function partsFor(given: CitizenOptions): Parts {
   lastSeen.onForgotten(() => leases.parliamentReplaced())
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const ofKeys = { turns: new Turns(clock), plainTurns: new Turns(clock), onceQueues: new OnceQueues(clock) }
+  const ofKeys = { turns: new Turns(), onceQueues: new OnceQueues(clock) }
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 

@@ -50,6 +50,8 @@ export interface LawCalls {
   times(): Times
   /** If the account's rate limit has delayed any write since `time`, returns its latest refusal; otherwise null. */
   limitSince(time: number): ParliamentError | null
+  /** If an outage has taken most of the time since `time`, returns its cause; otherwise null. */
+  outageSince(time: number): ParliamentError | null
   /** The present eras, which end when the citizen switches to another parliament, as `followRestore` allows. */
   eras(): Eras
 }

@@ -98,7 +98,7 @@ export class JsonKeys<Input, Output = Input> {
     const whole = this.#whole(key)
     const budget = new TimeBudget(this.#parts, { deadlineMs: options?.deadlineMs, signal: options?.signal })
     const { end, calls } = this.#parts
-    const got = await end.admit(() => noteGet(this.#parts, whole, options, get(calls, whole, options)))
+    const got = await end.admit(() => noteGet(this.#parts, whole, get(calls, whole, options)))
     return await this.#typed(whole, got, budget)
   }
 

@@ -24,6 +24,13 @@ export interface Tx<Input = string, Output = Input> {
   delete(key: string): void
 }
 
+/** What a commit needs to know of a read in order to validate it. */
+export interface Seen {
+  readonly decree: number
+  readonly version: number | null
+  readonly ttlMs?: number | undefined
+}
+
 /** How the program's function has ended. */
 export type Ending<T> = { readonly result: T } | { readonly error: unknown }
 
@@ -43,7 +50,12 @@ export interface TxCall {
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
 export class Attempt implements Tx {
+  /** The reads through `tx`. */
   readonly reads = new Map<string, KeyState>()
+  /** The reads that the commit validates: `reads`, and those that `adopt` has added. */
+  readonly checked = new Map<string, Seen>()
+  /** The keys of which the function has seen two versions. An attempt with such a key must not commit. */
+  readonly torn = new Set<string>()
   /** The buffered writes; null deletes the key. Complete once `run` has resolved with a result. */
   readonly writes = new Map<string, PutStep | null>()
   readonly #read: (key: string) => Promise<KeyState>
@@ -121,13 +133,20 @@ export class Attempt implements Tx {
 
   /**
    * Adds a read that the function made outside of `tx`, so that the commit validates it too.
-   * @returns false if the transaction is full
+   * @throws ParliamentError BAD_REQUEST if the transaction is full
    */
-  adopt(key: string, state: KeyState): boolean {
-    if (this.#size >= TRANSACTION_SIZE_MAX) return false
-    this.#size += 1
-    this.reads.set(key, state)
-    return true
+  adopt(key: string, seen: Seen): void {
+    const known = this.checked.get(key)
+    if (known === undefined) {
+      this.#grow(key)
+      this.checked.set(key, seen)
+    } else if (known.version !== seen.version) this.torn.add(key)
+  }
+
+  /** Returns the keys that are `torn`, or have another version in `now` than the function has seen. */
+  changedIn(now: ReadonlyMap<string, Seen>): string[] {
+    const hasChanged = (key: string, { version }: Seen) => now.has(key) && now.get(key)?.version !== version
+    return [...this.checked].filter(([key, seen]) => this.torn.has(key) || hasChanged(key, seen)).map(([key]) => key)
   }
 
   get(key: string): Promise<Stored> {
@@ -192,7 +211,10 @@ export class Attempt implements Tx {
     this.#asked.set(key, asked)
     try {
       const state = await asked
-      if (!this.#isOver) this.reads.set(key, state)
+      if (!this.#isOver) {
+        this.reads.set(key, state)
+        this.checked.set(key, state)
+      }
       return storedIn(state)
     } catch (error) {
       this.#failure ??= { error }
@@ -207,7 +229,10 @@ export class Attempt implements Tx {
   #admit(key: string, among: ReadonlyMap<string, unknown>): void {
     checkText('key', key)
     if (this.#isOver) throw this.#usedLate(key)
-    if (among.has(key)) return
+    if (!among.has(key)) this.#grow(key)
+  }
+
+  #grow(key: string): void {
     if (this.#size === TRANSACTION_SIZE_MAX) {
       const message = `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`
       this.#excess = badRequest(message, 'too-many-steps')

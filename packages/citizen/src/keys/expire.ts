@@ -43,7 +43,7 @@ export async function expire(
       // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
       // cause. Without it, the caller would only see a timeout in the queue.
       await read()
-      await budget.awaitTurn(turn.begun, key)
+      await budget.awaitTurn(turn.begun, turn)
     }
     for (;;) {
       // Each attempt needs a read, since only reads report the key's lease.

@@ -1,67 +1,40 @@
-import { asyncStorage, systemClock, warn } from '@paxon/messenger'
-import { quoted } from '@paxon/wire'
-import { storedIn } from '../calls/law-calls.js'
-import { type InquiryOptions, levelFrom } from '../options.js'
-import type { KeyState } from './turns.js'
+import { asyncStorage } from '@paxon/messenger'
+import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import type { Attempt, Ending, Seen } from './attempt.js'
 
-// Inside `atomically`, a program may read a key with `citizen.get` by mistake, instead of `tx.get`. Writing the key
+// The function of `atomically` or `consume` may read a key with `citizen.get` instead of `tx.get`. Writing the key
 // based on such a "plain get" could overwrite a concurrent write. This file uses async context to find the transaction
-// that a plain get belongs to, so that the commit can validate that read too.
+// that a plain get belongs to, so that the commit validates that read too.
 
-/**
- * The maximum characters of values that are remembered from the `citizen.get` calls of one `atomically` function.
- * Without a limit, a function that scans the store would keep it all in memory.
- */
-const KEPT_CHARS_MAX = 16 * 1024 * 1024
-
-/**
- * The minimum time between warnings about a `citizen.get` that `atomically` could not validate. The warning repeats,
- * because each such read may have lost an update.
- */
-const WARNING_PAUSE_MS = 60_000
-
-/** Reasons why a transaction cannot validate a read made with `citizen.get`, as worded in the warning. */
-const UNCHECKED = {
-  stale: 'its level may give a stale value',
-  written: 'the function also writes that key outside of tx',
-  full: 'the transaction has no room for it',
-  replaced: 'a later tx.get has seen a newer value',
-  late: 'another run of the function could miss the deadline',
-} as const
-type Unchecked = keyof typeof UNCHECKED
-
-/** The part of `Attempt` that this file needs. */
-interface Attempt {
-  readonly reads: Map<string, KeyState>
-  readonly writes: ReadonlyMap<string, unknown>
-  adopt(key: string, state: KeyState): boolean
+/** The plain gets of one key in one run of a function. */
+interface Gets {
+  /** The first answer, and another one if it had a different version. */
+  readonly answers: Seen[]
+  /** Whether the function itself has made one. Without async context, they may all be of other code. */
+  isOwn: boolean
+  /** Whether the function has afterwards written the key outside of `tx`. */
+  isWritten: boolean
 }
 
-/** One run of the function of `atomically`. */
 interface Run {
-  readonly call: PlainReads
-  /**
-   * For each key read with `citizen.get`: the first answer, or why it cannot be validated. Null once the function has
-   * ended.
-   */
-  gets: Map<string, KeyState | Unchecked> | null
-  chars: number
+  readonly citizen: object
+  readonly gets: Map<string, Gets>
+  /** The answers to the function's own gets, of all its runs. A later run's answer replaces an earlier one's. */
+  readonly latest: Map<string, Seen>
 }
 
-const storage = asyncStorage<Run | undefined>()
-/**
- * The `atomically` function that is running synchronously right now. Used on platforms without `AsyncLocalStorage`,
- * where a function cannot be tracked past its first `await`.
- */
-let beginning: Run | undefined
-const openCalls = new Set<PlainReads>()
+/** Holds the runs that enclose the current code: more than one if calls are nested. */
+const storage = asyncStorage<readonly Run[]>()
+/** Replaces `storage` in browsers, where a function can be tracked only up to its first `await`. */
+let beginning: readonly Run[] = []
+const running = new Set<Run>()
 
-const currentRun = (): Run | undefined => (storage === null ? beginning : storage.getStore())
+const enclosingRuns = (): Run[] => (storage?.getStore() ?? beginning).filter((run) => running.has(run))
 
-function within<T>(run: Run | undefined, start: () => T): T {
-  if (storage !== null) return storage.run(run, start)
+function within<T>(runs: readonly Run[], start: () => T): T {
+  if (storage !== null) return storage.run(runs, start)
   const before = beginning
-  beginning = run
+  beginning = runs
   try {
     return start()
   } finally {
@@ -69,157 +42,126 @@ function within<T>(run: Run | undefined, start: () => T): T {
   }
 }
 
-/** Tracks what the function of one `atomically` call reads and writes outside of `tx`. */
+/** Tracks the plain gets of one function, through all its runs for one transaction. */
 export class PlainReads {
-  /** The warnings that this process has issued. */
-  static warned = { ofChecked: false, ofUncheckedAt: Number.NEGATIVE_INFINITY }
-  readonly citizen: object
+  readonly #name: string
+  #run: Run
+  /** Whether the last attempt validates a get that may have been made by other code. */
+  #hasGuessed = false
+  /** The keys for which the last attempt validates a get of an earlier run. */
+  #inherited = new Set<string>()
+
   /**
-   * The run of the enclosing `atomically`, if this call is nested. `close` clears it, to avoid a memory leak when each
-   * call starts the next from inside its function.
+   * @param citizen the `Parts` of the citizen whose gets are tracked
+   * @param name the public call, for errors
    */
-  outer = currentRun()
-  /**
-   * The keys and prefixes that the function has written outside of `tx`. Kept across retries, since a write that was
-   * not awaited may be sent during the next run.
-   */
-  readonly written = { key: new Set<string>(), prefix: new Set<string>() }
-  #run: Run | undefined
-  #adopted: string[] = []
-
-  /** The instance must be closed. @param citizen the `Parts` of the citizen whose gets are tracked */
-  constructor(citizen: object) {
-    this.citizen = citizen
-    openCalls.add(this)
+  constructor(citizen: object, name: string) {
+    this.#name = name
+    this.#run = { citizen, gets: new Map(), latest: new Map() }
   }
 
-  get isRunning(): boolean {
-    return Boolean(this.#run?.gets)
-  }
-
-  /** Whether the transaction validates a `citizen.get` of this key, made by the function's last run. */
-  hasAdopted(key: string): boolean {
-    return this.#adopted.includes(key)
-  }
-
+  /** Starts a run of the function. `endRun` must follow, also if the function hangs. */
   beginRun<T>(start: () => T): T {
-    this.#run = { call: this, gets: new Map(), chars: 0 }
-    this.#adopted = []
-    return within(this.#run, start)
+    this.#run = { ...this.#run, gets: new Map() }
+    this.#hasGuessed = false
+    this.#inherited = new Set()
+    running.add(this.#run)
+    return within([...enclosingRuns(), this.#run], start)
+  }
+
+  endRun(): void {
+    // Before Node 24, an enabled `AsyncLocalStorage` slows every promise in the process.
+    if (running.delete(this.#run) && running.size === 0) storage?.disable()
   }
 
   /**
-   * Ends a run of the function. If it read a key with `citizen.get` and writes it through `tx`, that read is added to
-   * the transaction, so that the commit validates it.
-   * @param attempt null if it will not commit
-   * @param isLate whether the call has no time left to retry after a conflict
+   * Adds to `attempt` the plain gets of the keys that it writes. If this run has not repeated a get of an earlier run,
+   * that one counts, since a cache may have handed its value on.
+   * @returns `ending`, or an error if the transaction has no room for the gets
    */
-  endRun(attempt: Attempt | null, isLate = false): void {
-    const gets = this.#run?.gets ?? []
-    if (this.#run !== undefined) this.#run.gets = null
-    for (const [key, state] of gets) {
-      if (!attempt?.writes.has(key)) continue
-      const read = attempt.reads.get(key)
-      if (read !== undefined) {
-        if (typeof state !== 'string' && state.decree < read.decree && state.version !== read.version)
-          warnOfUnchecked(key, 'replaced')
-      } else if (typeof state === 'string') warnOfUnchecked(key, state)
-      else if (this.#hasWritten(key)) warnOfUnchecked(key, 'written')
-      else if (isLate) warnOfUnchecked(key, 'late')
-      else if (attempt.adopt(key, state)) {
-        this.#adopted.push(key)
-        warnOfChecked(key)
-      } else warnOfUnchecked(key, 'full')
+  addTo<T>(attempt: Attempt, ending: Ending<T>): Ending<T> {
+    if ('error' in ending) return ending
+    const { gets, latest } = this.#run
+    const keys = [...attempt.writes.keys()]
+    const answersOf = (key: string) => gets.get(key)?.answers ?? []
+    this.#inherited = new Set(keys.filter((key) => answersOf(key).length === 0 && latest.has(key)))
+    this.#hasGuessed = keys.some((key) => gets.get(key)?.isOwn === false && !attempt.reads.has(key))
+    try {
+      for (const key of keys)
+        for (const seen of this.#inherited.has(key) ? [latest.get(key)] : answersOf(key))
+          if (seen !== undefined) attempt.adopt(key, seen)
+      return ending
+    } catch (error) {
+      return { error }
     }
   }
 
   /**
-   * Shrinks a transaction that is too large, by removing one of the `citizen.get` reads that were added to it.
-   * @returns false if there is none
+   * Whether the last attempt may have been too large only because of other code's gets. The function then runs again,
+   * since the call must not be refused for a guess.
    */
-  withdrawOne(attempt: Attempt): boolean {
-    const key = this.#adopted.pop()
-    if (key === undefined) return false
-    warnOfUnchecked(key, 'full')
-    return attempt.reads.delete(key)
+  excuses(error: unknown): error is ParliamentError {
+    const isOfSize =
+      error instanceof ParliamentError && (error.code === 'TOO_LARGE' || error.reason === 'too-many-steps')
+    return this.#hasGuessed && isOfSize && error.outcome === 'none'
   }
 
-  close(): void {
-    this.endRun(null)
-    this.outer = undefined
-    openCalls.delete(this)
-    // Before Node 24, an enabled `AsyncLocalStorage` slows every promise in the process.
-    if (openCalls.size === 0) storage?.disable()
-  }
-
-  #hasWritten(key: string): boolean {
-    return this.written.key.has(key) || [...this.written.prefix].some((prefix) => key.startsWith(prefix))
+  /**
+   * Returns the error that ends the call if another run cannot resolve its conflict; otherwise null.
+   * @param changed the keys that have changed since the last attempt read them
+   */
+  refusal(attempt: Attempt, changed: readonly string[]): ParliamentError | null {
+    for (const key of changed) {
+      const why = this.#inherited.has(key)
+        ? 'has not read it again after it had changed, as if it took the value from a cache'
+        : attempt.writes.has(key) && this.#run.gets.get(key)?.isWritten
+          ? 'has then written it both outside of tx and through tx, so that it conflicts with itself'
+          : null
+      if (why !== null)
+        return badRequest(
+          `The function of ${this.#name} has read ${quoted(key)} with citizen.get, and ${why}. The transaction was not committed: read and write the key only through tx.`,
+        )
+    }
+    return null
   }
 }
 
 /**
- * Records a `citizen.get` that is made inside an `atomically` function of the same citizen. If calls are nested, the
- * innermost gets the record.
+ * Records a `citizen.get` for the enclosing functions of the same citizen. Without async context any running function
+ * may have made the get, so it is recorded for all.
  */
-export function noteGet<Got extends KeyState>(
-  citizen: object,
-  key: string,
-  options: InquiryOptions | undefined,
-  getting: Promise<Got>,
-): Promise<Got> {
-  if (openCalls.size === 0) return getting
-  let run = currentRun()
-  while (run !== undefined && run.call.citizen !== citizen) run = run.call.outer
-  if (!run?.gets) return getting
-  const own = run
+export function noteGet<Got extends Seen>(citizen: object, key: string, getting: Promise<Got>): Promise<Got> {
+  if (running.size === 0) return getting
+  const enclosing = enclosingRuns()
+  const runs = (storage === null ? [...running] : enclosing).filter((run) => run.citizen === citizen)
+  if (runs.length === 0) return getting
+  const records = runs.map((run) => {
+    const gets = run.gets.get(key) ?? { answers: [], isOwn: false, isWritten: false }
+    const isOwn = enclosing.includes(run)
+    gets.isOwn ||= isOwn
+    run.gets.set(key, gets)
+    return { answers: gets.answers, latest: isOwn ? run.latest : null }
+  })
   return getting.then((got) => {
-    if (own.gets === null || own.gets.has(key)) return got
-    own.chars += got.value?.length ?? 0
-    const level = levelFrom(options)
-    if (level === 'local' || level === 'at-least') own.gets.set(key, 'stale')
-    else own.gets.set(key, own.chars > KEPT_CHARS_MAX ? 'full' : { decree: got.decree, ...storedIn(got) })
+    // The value is not kept, or a function that scans the store would hold all of it in memory.
+    const seen = { decree: got.decree, version: got.version, ttlMs: got.ttlMs }
+    for (const { answers, latest } of records) {
+      if (answers.length === 0) latest?.set(key, seen)
+      if (answers.length < 2 && answers[0]?.version !== seen.version) answers.push(seen)
+    }
     return got
   })
 }
 
-/**
- * Records a write that an `atomically` function makes outside of `tx`. The commit then does not validate a
- * `citizen.get` of that key. If it did, the function's own write would cause a conflict on every retry.
- *
- * Without `AsyncLocalStorage` the writer is unknown, so the write is recorded for all running functions.
- */
+/** Records that the enclosing functions write a key, or the keys with a prefix, outside of `tx`. */
 export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
-  if (openCalls.size === 0) return
-  if (storage === null) for (const call of openCalls) if (call.isRunning) call.written[kind].add(name)
-  for (let run = currentRun(); run !== undefined; run = run.call.outer)
-    if (openCalls.has(run.call)) run.call.written[kind].add(name)
+  if (running.size === 0) return
+  for (const { gets } of enclosingRuns())
+    for (const key of kind === 'key' ? [name] : gets.keys()) {
+      const written = key.startsWith(name) ? gets.get(key) : undefined
+      if (written?.isOwn) written.isWritten = true
+    }
 }
 
-/**
- * Calls `start` outside the async context of any `atomically` function, so that its reads are not added to that
- * transaction.
- */
-export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
-
-/**
- * Warns once that `citizen.get` was used inside `atomically`, even though the read was validated this time. Under load
- * the validation may be skipped, so the program should be fixed.
- */
-function warnOfChecked(key: string): void {
-  if (PlainReads.warned.ofChecked) return
-  PlainReads.warned.ofChecked = true
-  warn(
-    'PAXON_PLAIN_READ',
-    `The function of atomically reads ${quoted(key)} with citizen.get and writes it. That read is checked this time, but it can lose updates when the call is slow or the value comes from a cache. Read the key with tx.get, or before the call if the write does not depend on it.`,
-  )
-}
-
-function warnOfUnchecked(key: string, why: Unchecked): void {
-  const now = systemClock.now()
-  if (now - PlainReads.warned.ofUncheckedAt < WARNING_PAUSE_MS) return
-  PlainReads.warned.ofUncheckedAt = now
-  warn(
-    'PAXON_UNCHECKED_READ',
-    `An update of ${quoted(key)} may have been lost. The function of atomically reads that key with citizen.get and writes it, and the read is not checked, because ${UNCHECKED[why]}. Read and write the key only through tx.`,
-  )
-}
+/** Calls `start` outside the async context of any transaction's function, so that its reads are not added there. */
+export const outsideRuns = <T>(start: () => T): T => (running.size === 0 ? start() : within([], start))

@@ -14,13 +14,13 @@ import type { Turn } from './turns.js'
  * probably time out with an unknown outcome.
  */
 const WAITS_UNTIL = 19 / 20
-/** The fraction of the deadline available for optional waits; the rest is for the write. */
-const SPARE_UNTIL = 2 / 3
 /**
  * How long an update's function may hold up the next update of the same key. After this the next one starts anyway,
  * since the function may be hung, or waiting for that next update.
  */
 export const TURN_MS = 1_000
+
+const NO_MAJORITY = ['NO_MAJORITY', 'no majority answered in time'] as const
 
 export interface BudgetParts {
   readonly calls: LawCalls
@@ -30,17 +30,18 @@ export interface BudgetParts {
 
 /** Enforces the deadline and signal of a call that waits between its requests, for the program or for other writers. */
 export class TimeBudget {
-  readonly spareUntil: number
   readonly #parts: BudgetParts
   #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
   /** If the account's rate limit has delayed any write since this time, timeout errors name it as the cause. */
   readonly #slowedFrom: number
+  readonly #begunAt: number
   readonly #endsAt: number
   readonly #waitsUntil: number
-  /** The number of write conflicts so far; `#key` is from the latest. */
+  /** The number of write conflicts so far; `#key` is the latest key that was found changed. */
   #collisions = 0
-  #key = ''
+  #key: string | undefined
+  #pauses = 0
 
   /**
    * @param slowedMs a timeout is blamed on the account's rate limit if that limit delayed a write during the call, or
@@ -53,9 +54,9 @@ export class TimeBudget {
     this.#wholeMs = wholeMsOf(options) ?? deadlineMs
     const now = parts.clock.now()
     this.#slowedFrom = now - slowedMs
+    this.#begunAt = now
     this.#endsAt = now + deadlineMs
     this.#waitsUntil = now + WAITS_UNTIL * deadlineMs
-    this.spareUntil = now + SPARE_UNTIL * deadlineMs
   }
 
   /**
@@ -83,30 +84,32 @@ export class TimeBudget {
     return stepOf(this.#limits, this.#endsAt - this.#parts.clock.now())
   }
 
-  /** Waits for this citizen's earlier calls on the same keys. @param key named in the timeout error */
-  awaitTurn<T>(awaited: Promise<T>, key: string): Promise<T> {
-    return this.#within(awaited, this.#waitsUntil, () => this.#queueError(key))
+  /** Waits for this citizen's calls that are ahead of `turn`. */
+  awaitTurn<T>(awaited: Promise<T>, turn: Turn): Promise<T> {
+    return this.#within(awaited, this.#waitsUntil, () => this.#queueError(turn))
   }
 
   /**
-   * Checks that there is still time to queue for `key` again, after a pipelined write has failed.
+   * Checks that there is still time to wait for `turn` again, after a pipelined write has failed.
    * @throws ParliamentError OVERLOADED
    */
-  checkTurn(key: string): void {
-    if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(key)
+  checkTurn(turn: Turn): void {
+    if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(turn)
   }
 
   /** Awaits the result of a program's function within the deadline. @param what names the function in errors */
   awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<Turn, 'leave'>): Promise<T> {
     const { clock } = this.#parts
     const leftMs = Math.round(Math.max(0, this.#endsAt - clock.now()))
+    // Conflicts are to blame only if they have used up most of the time.
     const late = () =>
-      this.#collisions > 0
+      this.#collisions > 0 && 2 * leftMs < this.#endsAt - this.#begunAt
         ? this.#contentionError()
-        : badRequest(
+        : (this.#outageError() ??
+          badRequest(
             `${what} has returned nothing in the ${leftMs} ms that were left of ${this.#wholeMs}, so nothing was written: do slow work before the call, or give it a longer deadlineMs.`,
             'late-function',
-          )
+          ))
     return this.#within(returned, this.#endsAt, late).finally(turn && clock.after(TURN_MS, turn.leave))
   }
 
@@ -118,19 +121,26 @@ export class TimeBudget {
   /**
    * Records a write conflict, and waits before the retry. Retries alternate between immediate and delayed, starting
    * with an immediate one.
+   * @param key a key that has changed, if one is known
    */
-  async collided(key: string, pauseMsMax = Infinity): Promise<'paused' | 'at once'> {
-    const { clock, chance } = this.#parts
-    this.#key = key
+  async collided(key: string | undefined): Promise<'paused' | 'at once'> {
+    this.#key = key ?? this.#key
     if (++this.#collisions % 2 === 1) return 'at once'
-    const pauseMs = Math.min(pauseMsMax, retryPauseMs(this.#collisions - 2, chance()))
-    if (clock.now() + pauseMs >= this.#waitsUntil) throw this.#contentionError()
+    await this.backOff()
+    return 'paused'
+  }
+
+  /** Pauses before another attempt, longer each time. @param why is thrown if no time is left; by default a conflict */
+  async backOff(why?: ParliamentError): Promise<void> {
+    const { clock, chance } = this.#parts
+    const late = () => why ?? this.#contentionError()
+    const pauseMs = retryPauseMs(2 * this.#pauses++, chance())
+    if (clock.now() + pauseMs >= this.#waitsUntil) throw late()
     let cancel = () => {}
     const over = new Promise<void>((resolve) => {
       cancel = clock.after(pauseMs, resolve)
     })
-    await this.#within(over, this.#endsAt, () => this.#contentionError()).finally(cancel)
-    return 'paused'
+    await this.#within(over, this.#endsAt, late).finally(cancel)
   }
 
   /**
@@ -152,21 +162,34 @@ export class TimeBudget {
     })
   }
 
-  #queueError(key: string): ParliamentError {
-    const what = `Earlier updates of ${quoted(key)} by this citizen have left no time for this one within ${this.#wholeMs} ms`
+  #queueError(turn: Turn): ParliamentError {
+    const what = `Earlier updates of ${quoted(turn.blockedAt())} by this citizen have left no time for this one within ${this.#wholeMs} ms`
     return this.#overloaded(what, 'make fewer updates of one key, or give them a longer deadlineMs')
   }
 
   #contentionError(): ParliamentError {
-    const what = `Others have changed ${quoted(this.#key)} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms`
+    const key = this.#key === undefined ? 'a key that the function reads' : quoted(this.#key)
+    const what = `Others have changed ${key} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms`
     return this.#overloaded(what, 'try again', 'conflict')
   }
 
+  /** Returns the error for a call that has lost most of its time to an outage; null for any other. */
+  #outageError(): ParliamentError | null {
+    const cause = this.#parts.calls.outageSince(this.#begunAt)
+    if (cause === null) return null
+    // An unknown outcome is that of another call's write, so its message would mislead.
+    const [code, why] = cause.outcome === 'none' ? [cause.code, cause.message] : NO_MAJORITY
+    const message = `The parliament did not answer for most of ${this.#wholeMs} ms (${why}). Nothing was written: "parliament status" shows who is absent.`
+    return new ParliamentError(code, message, 'none', { cause })
+  }
+
   /**
-   * Builds an OVERLOADED error. If the account's rate limit has delayed writes, the error names it as the cause: a
-   * delayed write is more likely to conflict, and holds up the updates behind it.
+   * Builds an OVERLOADED error, unless an outage is the real cause. If the account's rate limit has delayed writes, the
+   * error names it: a delayed write is more likely to conflict, and holds up the updates behind it.
    */
   #overloaded(what: string, advice: string, reason?: 'conflict'): ParliamentError {
+    const outage = this.#outageError()
+    if (outage !== null) return outage
     const cause = this.#parts.calls.limitSince(this.#slowedFrom)
     if (cause === null)
       return new ParliamentError('OVERLOADED', `${what}. Nothing was written: ${advice}.`, 'none', { reason })

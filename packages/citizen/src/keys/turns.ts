@@ -1,6 +1,4 @@
-import type { Clock } from '@paxon/messenger'
 import type { Era } from '../premises.js'
-import { Backlog } from './backlog.js'
 import { Chain, type KeyState, type SentWrite } from './chains.js'
 
 export type { KeyState }
@@ -16,6 +14,8 @@ export interface Turn {
   /** Resolves when this call is first in all its queues, or has left them. */
   readonly begun: Promise<unknown>
   hasBegun(): boolean
+  /** Returns a key in whose queue another call is ahead of this one, or else its first key. */
+  blockedAt(): string
   /** Whether the call should read its keys again when its turn begins. */
   readonly readsAnew: boolean
   /**
@@ -59,8 +59,6 @@ interface Queue {
   /** In the order of the calls. */
   readonly places: Set<Place>
   entered: number
-  /** When the current turn began. */
-  begunAt: number
   latest?: KeyState
   /** The current pipeline of updates, whose members are at the front of `places`. Null once they have all left. */
   chain: Chain<Place> | null
@@ -72,14 +70,8 @@ interface Queue {
  * decree.
  */
 export class Turns {
-  readonly backlog = new Backlog()
   /** The non-empty queues, by key. Each parliament has its own, since a queue hands values on to its later calls. */
   readonly #queues = new WeakMap<Era, Map<string, Queue>>()
-  readonly #clock: Clock
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
 
   /** Enters the queues of all `keys` in one step, so calls have the same order in each and cannot deadlock. */
   enter(keys: readonly string[], parliament: Era): Turn {
@@ -90,6 +82,7 @@ export class Turns {
     return {
       begun: Promise.all(all.map(({ begun }) => begun)),
       hasBegun: () => all.every(isFirst),
+      blockedAt: () => [...places].find(([, place]) => !isFirst(place))?.[0] ?? keys[0] ?? '',
       get readsAnew() {
         return all.some(({ readsAnew }) => readsAnew)
       },
@@ -119,19 +112,13 @@ export class Turns {
   }
 
   #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): Place {
-    const queue: Queue = queues.get(key) ?? {
-      places: new Set(),
-      entered: 0,
-      begunAt: this.#clock.now(),
-      chain: null,
-    }
+    const queue: Queue = queues.get(key) ?? { places: new Set(), entered: 0, chain: null }
     queues.set(key, queue)
     let begin = () => {}
     const begun = new Promise<void>((resolve) => {
       begin = resolve
     })
     queue.entered += 1
-    this.backlog.add(key)
     const place = { queue, begin, begun, readsAnew: countsTurns && queue.entered % TURNS_PER_READ === 0, join: null }
     if (queue.places.add(place).size === 1) begin()
     return place
@@ -139,13 +126,7 @@ export class Turns {
 
   #leave(queues: Map<string, Queue>, key: string, place: Place): void {
     const { queue } = place
-    if (isFirst(place)) {
-      const now = this.#clock.now()
-      this.backlog.noteTurn(key, now - queue.begunAt)
-      queue.begunAt = now
-    }
     if (!queue.places.delete(place)) return
-    this.backlog.remove(key)
     place.begin()
     const next = firstOf(queue)
     if (next === undefined) return void queues.delete(key)

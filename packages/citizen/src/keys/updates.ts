@@ -39,8 +39,6 @@ export interface UpdateOptions extends PutOptions {
 export interface UpdateParts extends BudgetParts {
   readonly calls: LawCalls & { takesChains(): boolean }
   readonly turns: Turns
-  /** The queues in which `atomically` calls wait for keys read with `citizen.get` instead of `tx.get`. */
-  readonly plainTurns: Turns
 }
 
 /** Reads a key, changes it, and writes it if nobody else has done so in between. */
@@ -110,12 +108,12 @@ class UpdateCall {
       let hasFollowed = false
       while (!turn.hasBegun()) {
         const next = this.#keepLease ? turn.begun.then(() => null) : turn.follow(key)
-        const following = await this.#budget.awaitTurn(next, key)
+        const following = await this.#budget.awaitTurn(next, turn)
         if (following === null) break
         hasFollowed = true
         const updated = await this.#follow(following, first)
         if (updated !== null) return updated
-        this.#budget.checkTurn(key)
+        this.#budget.checkTurn(turn)
       }
       if (turn.readsAnew || hasFollowed) await this.#read()
       return await this.#lead(turn.latest(key) ?? first)
@@ -156,7 +154,7 @@ class UpdateCall {
     if (to === undefined) handOn(null)
     else if (to !== null && predecessor.result === undefined && hasRoomFor(to))
       return await this.#writeAfter(predecessor, to, handOn)
-    const old = await this.#budget.awaitTurn(predecessor.settled, this.#key)
+    const old = await this.#budget.awaitTurn(predecessor.settled, this.#turn)
     // The function ran on the predecessor's value. Retry if that value was never written, or if this call's own read
     // shows that it had already been replaced.
     if (old === null || (first.decree > old.decree && first.version !== old.version)) return null

@@ -17,6 +17,7 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Attempt } from '../keys/attempt.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
+import { PlainReads } from '../keys/plain-reads.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import { allOf, pause } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
@@ -64,6 +65,8 @@ export class Consumer {
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number } | null = null
+  /** The plain gets of the handler's runs since the last commit, and how many changes the last run had. */
+  #uncommitted: { readonly plainReads: PlainReads; readonly changes: number } | null = null
 
   constructor(job: Job, term: Term) {
     this.#job = job
@@ -183,7 +186,8 @@ export class Consumer {
       from < to ? `decrees ${from} to ${to}` : `decree ${from}`,
     )
     const { tx } = transaction
-    let load = null as Load | null
+    const plainReads = this.#plainReadsFor(changes.length)
+    let time = null as number | null
     const handler = async () => {
       const begunAt = clock.now()
       job.workBegins()
@@ -197,29 +201,40 @@ export class Consumer {
           ),
         )
       } finally {
-        load = loadOf(tx, (clock.now() - begunAt) / order.batchMs)
+        time = (clock.now() - begunAt) / order.batchMs
       }
     }
     try {
       await transaction.begin(this.#stored.text, this.#conflict?.keys)
-      await transaction.run(handler, changes.length === 1)
+      await transaction.run(handler, changes.length === 1, plainReads)
       await transaction.commit(changes.length > 1)
       this.#note(text, progress)
       backlog.drop(batch.events, progress.count)
-      if (load !== null) this.#passed(first, batch, load, tx.excess ?? tx.wrongValue)
+      if (time !== null) this.#passed(first, batch, loadOf(tx, time), tx.excess ?? tx.wrongValue)
     } catch (error) {
-      if (load === null) throw error
-      this.#failed(first, batch, load, error, transaction)
+      if (time === null) throw error
+      this.#failed(first, batch, loadOf(tx, time), error, transaction)
     } finally {
       transaction.close()
       job.workEnded(this.#stored.text === text)
     }
   }
 
+  /**
+   * Returns the tracker of plain gets for a run of the handler. The gets of a failed run go on counting, unless the
+   * batch has shrunk: they may then have been made for changes that this run does not have.
+   */
+  #plainReadsFor(changes: number): PlainReads {
+    const last = this.#uncommitted
+    const plainReads = last && last.changes <= changes ? last.plainReads : new PlainReads(this.#term.parts, 'consume')
+    this.#uncommitted = { plainReads, changes }
+    return plainReads
+  }
+
   #passed(first: Change, batch: Batch, load: Load, caught: unknown): void {
     const { changes } = batch
     this.#job.size.passed(changes, load)
-    this.#conflict = this.#job.thrown = null
+    this.#conflict = this.#job.thrown = this.#uncommitted = null
     if (this.#suspects !== null) this.#suspects.left -= changes.length
     if (this.#suspects?.left === 0) this.#suspects = null
     if (caught !== null)
@@ -338,9 +353,9 @@ export function progressOf(name: string, stored: string): Progress {
   throw badRequest(`The key ${quoted(name)} has a value that is not a cursor: give the consumer another name.`)
 }
 
-function loadOf({ size, reads, writes }: Attempt, time: number): Load {
+function loadOf({ size, checked, writes }: Attempt, time: number): Load {
   let bytes = 0
-  for (const key of reads.keys()) bytes += attachedBytes(key)
+  for (const key of checked.keys()) bytes += attachedBytes(key)
   for (const [key, put] of writes) bytes += attachedBytes(key) + attachedBytes(put?.value ?? null)
   return { steps: size / TRANSACTION_SIZE_MAX, bytes: bytes / BODY_BYTES_MAX, time }
 }

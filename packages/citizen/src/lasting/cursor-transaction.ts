@@ -6,6 +6,7 @@ import { onAbort } from '../calls/sending-and-retries.js'
 import { abortedError, lockLostError } from '../errors.js'
 import { wereTrueTogether } from '../keys/atomically.js'
 import { Attempt } from '../keys/attempt.js'
+import type { PlainReads } from '../keys/plain-reads.js'
 import { TimeBudget, TURN_MS } from '../keys/time-budget.js'
 import { transact } from '../keys/transactions.js'
 import { readState } from '../keys/updates.js'
@@ -51,6 +52,8 @@ export class CursorTransaction {
   readonly #term: Term
   readonly #cursor: string
   #leaveTurn = () => {}
+  /** The handler's reads outside of `tx`; null until it runs. */
+  #plainReads: PlainReads | null = null
 
   /** @param decrees describes the batch for errors: `decrees 5 to 7` */
   constructor(term: Term, cursor: string, decrees = '') {
@@ -73,11 +76,10 @@ export class CursorTransaction {
    */
   async begin(stored: string | null, contended: readonly string[] = []): Promise<void> {
     const { parts, order, limits } = this.#term
-    const [key] = contended
-    if (key !== undefined) {
+    if (contended.length > 0) {
       const turn = parts.turns.enter(contended, parts.calls.eras().parliament)
       this.#leaveTurn = turn.leave
-      await new TimeBudget(parts, limits).awaitTurn(turn.begun, key)
+      await new TimeBudget(parts, limits).awaitTurn(turn.begun, turn)
       const stopTimer = parts.clock.after(TURN_MS, turn.leave)
       this.#leaveTurn = () => {
         stopTimer()
@@ -93,7 +95,7 @@ export class CursorTransaction {
    * @param mayPassOver whether the handler may catch a TOO_LARGE error and still commit
    * @throws the reason why its writes must not be committed
    */
-  async run(handler: () => Promise<void>, mayPassOver: boolean): Promise<void> {
+  async run(handler: () => Promise<void>, mayPassOver: boolean, plainReads: PlainReads): Promise<void> {
     const [{ tx }, { parts, order, lock, limits }] = [this, this.#term]
     const { clock, calls } = parts
     if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
@@ -114,8 +116,9 @@ export class CursorTransaction {
       tx.end(abortedError(limits.signal, 'none'))
       endings.push(giveUpAfter(deadlineMs))
     }
-    const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort)]
-    const ending = await tx.run(handler)
+    const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort), () => plainReads.endRun()]
+    this.#plainReads = plainReads
+    const ending = await plainReads.beginRun(() => tx.run(handler))
     stopWaiting()
     // If the handler blocked the event loop, no timer has had a chance to fire. So check here whether it took too long,
     // and whether the lock's lease has expired.
@@ -137,6 +140,10 @@ export class CursorTransaction {
         throw badRequest(
           `The consumer ${quoted(order.name)} may not write ${quoted(key)}: keep its results apart from its cursor and from the keys that it consumes, and give those a ttlMs if they should go.`,
         )
+    const checked = plainReads.addTo(tx, ending)
+    if ('error' in checked) throw this.#excused(checked.error)
+    this.changed = [...tx.torn]
+    if (this.changed.length > 0) throw this.#conflictError()
   }
 
   /**
@@ -163,7 +170,7 @@ export class CursorTransaction {
       )
     const obstacle = await repeating(parts.clock, send, pauseAfter, limits.signal).catch(async (error) => {
       if (!mayHeal(error, true)) await this.#checkReads()
-      throw error
+      throw this.#excused(error)
     })
     if (obstacle !== null) throw obstacle
     term.failures = 0
@@ -176,8 +183,8 @@ export class CursorTransaction {
   /** Sends the commit once. @returns null on success, or why it can never succeed */
   async #send(): Promise<ParliamentError | null> {
     const { parts, order, lock, limits } = this.#term
-    const { reads, writes } = this.tx
-    const conditions = [...reads].map(([key, { version }]) => ({ key, version }))
+    const { checked, writes } = this.tx
+    const conditions = [...checked].map(([key, { version }]) => ({ key, version }))
     const then = [...writes].map(([key, put]) => put ?? { delete: key })
     const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
     const { ok } = await transact(parts.calls, request, limits).catch((error: ParliamentError) => {
@@ -213,21 +220,29 @@ export class CursorTransaction {
    * this runs before an error is reported.
    */
   async #checkReads(): Promise<void> {
-    if (wereTrueTogether(this.tx.reads)) return
+    if (wereTrueTogether(this.tx.checked)) return
     await this.#readAnew()
     if (this.changed.length > 0) throw this.#conflictError()
   }
 
   async #readAnew() {
     const { parts, limits } = this.#term
-    const { reads } = this.tx
     const read = async (key: string) => [key, await readState(parts, key, limits)] as const
-    const now = new Map(await Promise.all([...reads.keys()].map(read)))
-    this.changed = [...reads.keys()].filter((key) => reads.get(key)?.version !== now.get(key)?.version)
+    const now = new Map(await Promise.all([...this.tx.checked.keys()].map(read)))
+    this.changed = this.tx.changedIn(now)
     return now
   }
 
+  /** Turns an error that may be due to other code's gets into a conflict, after which the handler runs again. */
+  #excused(error: unknown): unknown {
+    if (!this.#plainReads?.excuses(error)) return error
+    const message = `The transaction has no room to check the gets that were made while the function ran: ${error.message}`
+    return new ParliamentError('OVERLOADED', message, 'none', { cause: error, reason: 'conflict' })
+  }
+
   #conflictError(): ParliamentError {
+    const refusal = this.#plainReads?.refusal(this.tx, this.changed)
+    if (refusal) return refusal
     const [key] = this.changed
     const message = `Somebody else has changed ${key === undefined ? 'a key' : quoted(key)} after the function had read it. If that happens often, give this consumer keys of its own.`
     return new ParliamentError('OVERLOADED', message, 'none', { reason: 'conflict' })

@@ -130,7 +130,6 @@ describe('an answer that is lost', () => {
     })
     const ending = await world.until(paying.catch(({ code, outcome }) => ({ code, outcome })))
     expect([ending, await values('ada', 'bob')]).toEqual([{ code: 'TOO_LARGE', outcome: 'unknown' }, ['999', '1']])
-    expectWarnings('PAXON_PLAIN_READ')
   })
 
   test('has the outcome none where nothing was to be written', async () => {

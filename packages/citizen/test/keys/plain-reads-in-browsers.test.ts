@@ -1,32 +1,34 @@
+import { TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
 import type { Tx } from '../../src/index.js'
 
 jest.mock('@paxon/messenger', () => ({ ...jest.requireActual('@paxon/messenger'), asyncStorage: () => null }))
 
-test('without a storage, a get before the first await loses no update to another client', async () => {
-  const { island, ada, bob, soon, read } = await twoPrograms()
-  // The write of the other client begins before the call, and passes after the get.
-  island.delayMs = (from) => (from === 'bob' ? 20 : 0)
-  const rival = bob.put('k', 'bob')
+test.each(['before', 'after'])('without a storage, a get %s the first await loses no update', async (when) => {
+  const { island, ada, bob, soon, pause, read } = await twoPrograms()
   const call = ada.atomically(async (tx) => {
-    const { value } = await ada.get('k')
-    await rival
-    tx.put('k', `after ${value}`)
+    if (when === 'after') await pause(10)
+    tx.put('k', `after ${(await ada.get('k').finally(() => pause(100))).value}`)
   })
-  await soon(call)
+  await island.pass(50)
+  await soon(Promise.all([bob.put('k', 'bob'), call]))
   expect(await read('k')).toBe('after bob')
-  expectWarnings('PAXON_PLAIN_READ')
 })
 
-test('a function that writes the key itself after an await does not conflict with itself', async () => {
-  const { ada, soon } = await twoPrograms()
+test.each([
+  ['reads and writes its key', 0],
+  ['reads the key of a full transaction', TRANSACTION_SIZE_MAX - 1],
+])('other code of the page that %s causes another run, and no refusal', async (_, others) => {
+  const { island, ada, soon, pause, read } = await twoPrograms()
   const work = jest.fn(async (tx: Tx) => {
-    await ada.get('k')
-    await ada.put('k', 'busy')
+    await pause(100)
+    for (let i = 0; i < others; i++) tx.put(`${i}`, '')
     tx.put('k', 'done')
   })
-  await soon(ada.atomically(work))
-  expect(work).toHaveBeenCalledTimes(1)
-  expectWarnings('PAXON_UNCHECKED_READ')
+  const call = ada.atomically(work)
+  await island.pass(20)
+  await soon(ada.get('k'))
+  if (others === 0) await soon(ada.put('k', 'other'))
+  await soon(call)
+  expect([work.mock.calls.length, await read('k')]).toEqual([2, 'done'])
 })
