@@ -18,7 +18,7 @@ export class RawClient {
   static async connect(url) {
     const client = new RawClient(new WebSocket(`${url}/citizen`, SUBPROTOCOL))
     await once(client.#socket, 'open')
-    client.#send([{ type: 'hello', versions: [1, 2], parliament: null, seen: 0 }])
+    client.#send([{ type: 'hello', versions: [5, 5], parliament: null, seen: 0 }])
     return client
   }
 

@@ -417,7 +417,7 @@ export const PAST_FAULTS = [
     name: 'wrong-mirror',
     fix: '7c81f7a0',
     harm: 'wrong answer',
-    edit: ['packages/priest/src/store/watches.ts', 'wrong.length > 0 &&', 'false &&'],
+    edit: ['packages/priest/src/store/watches.ts', 'if (wrong.length > 0)', 'if (false)'],
     test: ['packages/citizen/test/watches/wrong-events.heavy.test.ts', 'by the priest to which they move'],
   },
   // The reader of an HTTP stream kept a wrong value after a rebuild.

@@ -38,7 +38,7 @@ export class FakeParliament {
   /** When each lease was renewed last, for {@link endLeases}. */
   readonly #renewedAt = new Map<number, { readonly at: number; readonly ttl: number }>()
 
-  constructor(id = 'a'.repeat(32), level = 3) {
+  constructor(id = 'a'.repeat(32), level = 9) {
     this.#book = new LawExecutor(recordingLaw(this.executed), { seats: [], alpha: 1, level })
     this.id = id
   }
@@ -152,18 +152,11 @@ export function forwardsTo(priest: FakePriest, president: FakePriest): void {
 
 /** Serves watches as a priest does that keeps no changes: with the state. */
 export const serving: Script = (request, priest) => {
-  if (request.type === 'hello') return { ...priest.answer(request), version: CITIZEN_VERSIONS[1] } as ReturnType<Script>
   if (request.type !== 'watch') return priest.answer(request)
   const lock = Buffer.from('{"time":0,"permits":null,"holders":[],"waiting":[]}')
   const body = 'lock' in request.topic ? lock : Buffer.from('{"value":null,"version":null}')
   // It stays behind for a mirror. A watch would ask again until its state is recent.
   return { type: 'state', id: request.id, decree: request.room ? Math.max(1, request.seen) : 1, body }
-}
-
-/** The same for a priest of an earlier release. */
-export const servingAsVersion2: Script = (...asked) => {
-  const reply = serving(...asked)
-  return reply?.type === 'welcome' ? { ...reply, version: 2 } : reply
 }
 
 export interface FakePriestOptions {
@@ -219,7 +212,7 @@ export class FakePriest {
       case 'hello':
         return {
           type: 'welcome',
-          version: 1,
+          version: CITIZEN_VERSIONS[1],
           parliament,
           name: this.name,
           president: this.president,
@@ -242,7 +235,7 @@ export class FakePriest {
       case 'roll':
       case 'accounts':
       case 'want':
-        throw new Error('this priest has no roll, unless its script has')
+        return errorReply(request.id, 'BAD_REQUEST')
       case 'save':
       case 'saved':
         throw new Error('this priest makes no backups, unless its script does')
@@ -263,7 +256,7 @@ export class FakePriest {
   welcomeAgain(priests: Readonly<Record<string, string>>): void {
     this.priests = priests
     const { name, president, parliament } = this
-    this.say({ type: 'welcome', version: 2, parliament: parliament.id, name, president, priests })
+    this.say({ type: 'welcome', version: CITIZEN_VERSIONS[1], parliament: parliament.id, name, president, priests })
   }
 
   /** Breaks its connections, and accepts new ones. */

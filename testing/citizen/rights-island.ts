@@ -41,16 +41,16 @@ export class RightsIsland extends Island {
   }
 
   /** A connection with that secret, over which a test sends any request. */
-  rawAs(name: string, at = this.follower, version = 3): TestCitizen {
-    return this.rawWith(secretOf(name), at, version)
+  rawAs(name: string, at = this.follower): TestCitizen {
+    return this.rawWith(secretOf(name), at)
   }
 
-  rawWith(secret: string, at = this.follower, version = 3): TestCitizen {
+  rawWith(secret: string, at = this.follower): TestCitizen {
     const randomHex = (bytes: number) => 'ab'.repeat(bytes)
     const options = { secret, clock: this.clock, randomHex, mac: nodeMac }
     const network = new AuthenticatedNetwork(new MemoryNetwork(this.hub, 'citizen'), options)
     const citizen = new TestCitizen(this, at.name, PORT, network)
-    citizen.say({ type: 'hello', versions: [1, version], parliament: null, seen: 0 })
+    citizen.say({ type: 'hello', versions: [5, 5], parliament: null, seen: 0 })
     return citizen
   }
 

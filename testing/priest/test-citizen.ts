@@ -37,7 +37,7 @@ export class TestCitizen {
   }
 
   hello(parliament: string | null = null): void {
-    this.say({ type: 'hello', versions: [1, 1], parliament, seen: 0 })
+    this.say({ type: 'hello', versions: [5, 5], parliament, seen: 0 })
   }
 
   /** Asks, and returns the id. */

@@ -13,7 +13,6 @@ test.each<[string, ListedClient, Partial<Circumstances>, RegExp | null]>([
   ['a flood of large lists', clientOf({ writes: 50, reads: 50, sentBytes: 5e7 }), {}, /only writes/],
   ['the main secret', clientOf(WRITER, { entry: null, isAccount: undefined }), {}, /has the main secret/],
   ['an entry', clientOf(WRITER, { isAccount: undefined }), {}, /entry billing in the rights file/],
-  ['an older level', clientOf(WRITER, { entry: null }), { level: 8 }, /level 9.* has 8/],
   ['no secret', clientOf(WRITER, { entry: null }), { hasSecret: false }, /without a main secret/],
   ["a team's URL", clientOf(WRITER), { isTeam: true }, /rights of a team/],
   ['no majority', clientOf(WRITER), { hasMajority: false }, /without a majority/],
@@ -39,7 +38,6 @@ test.each<[string, ListedClient, number | undefined]>([
     clientOf({ writes: 500 }, { priests: ['alpha', 'beta'] }),
     10,
   ],
-  ['unknown at an older priest', clientOf({ writes: 330, passed: undefined }), undefined],
 ])('the rate of passed writes is %s', (_, client, passed) => {
   const earlier = { list: listOf(clientOf({ writes: 100 })), agoMs: 2_000 }
   expect(ratesOf(listOf(client), earlier).map(({ rates }) => rates.passed)).toEqual([passed])

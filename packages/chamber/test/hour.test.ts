@@ -109,17 +109,12 @@ describe('the marks', () => {
   })
 })
 
-test('only priests that have samples are asked, none by a team, and what a priest has told outlasts its restart', async () => {
+test('only priests that answer are asked, none by a team, and what a priest has told outlasts its restart', async () => {
   const priest = (name: string, status: object, silence: string | null = null) =>
     ({ name, status, silence, ledger: [] }) as unknown as LivePriest
   let life = 'first'
   const askSamples = jest.fn(async () => encodeSamples({ life, now: END, samples: samples(0, END), views: [] }))
-  const priests = [
-    priest('alpha', { latestLevel: 9, level: 8 }),
-    priest('beta', { latestLevel: 8 }),
-    priest('gamma', { latestLevel: 9 }, 'no answer'),
-    priest('delta', { latestLevel: 9, entry: 'billing' }),
-  ]
+  const priests = [priest('alpha', {}), priest('gamma', {}, 'no answer'), priest('delta', { entry: 'billing' })]
   const reading = new HourReading({ priests, askSamples }, () => {})
   const livesAfter = async (next: string) => {
     life = next

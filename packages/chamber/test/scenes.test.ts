@@ -309,7 +309,6 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     'only the rate limit refuses': { ...REFUSED, limited: REFUSED.refusals },
     'only reads are refused': { writes: 9, reads: 9, refusals: 9 },
     'writes are under way': { writes: 9, passed: 0 },
-    'an older priest does not tell what passes': { ...REFUSED, passed: undefined },
   }).map(([what, counts]): [string, Scene, RegExp, RegExp] => [
     `a quota is nearly full, and ${what}`,
     { looks: [quota(120)], accounts: [[BILLING]], clients: [clientOf(counts)] },

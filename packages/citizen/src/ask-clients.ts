@@ -21,11 +21,11 @@ export async function askClients(
 ): Promise<ClientList> {
   const ask = async ([priest, citizen]: readonly [string, Citizen]): Promise<ClientsAnswer> => {
     try {
-      const { status, clients } = await Citizen.glance(citizen, limits, { most, leases, only })
-      return clientsAnswerOf(priest, status, clients)
+      const { clients } = await Citizen.glance(citizen, limits, { most, leases, only })
+      return clientsAnswerOf(priest, clients)
     } catch (error) {
       if (!(error instanceof ParliamentError) || error.code === 'ABORTED') throw error
-      return untoldClients(priest, 'no answer')
+      return untoldClients(priest)
     }
   }
   return clientListOf(await Promise.all([...priests].map(ask)), most)

@@ -656,7 +656,7 @@ export class Citizen implements Record<StepName, unknown> {
    * limit fail with `REFUSED_BY_LAW`; deletes always work. A limit above half of a priest's heap causes the Node
    * warning `PAXON_MEMORY_LIMIT`.
    * @param bytes at least 1 MiB
-   * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link put}
+   * @throws ParliamentError as {@link put}
    * @example await citizen.limitMemory(512 * 1024 * 1024)
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
@@ -731,7 +731,7 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Returns the membership as the president knows it: which priests vote (have a seat), which are learners, and what a
    * pending change is waiting for.
-   * @throws ParliamentError `BAD_REQUEST` while priests of an older release have seats; others as {@link get}
+   * @throws ParliamentError as {@link get}
    * @example const { seats, waitsFor } = await citizen.roll()
    */
   async roll(options?: CallOptions): Promise<RollStatus> {
@@ -792,7 +792,7 @@ export class Citizen implements Record<StepName, unknown> {
    * restore`. If the loop throws, the file is incomplete.
    * @param options `deadlineMs` applies to each chunk. By default the first one gets at least 10 minutes, since a
    * majority has to write the state to disk.
-   * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link get}
+   * @throws ParliamentError as {@link get}
    * @example const { writeFile } = await import('node:fs/promises')
    * await writeFile('island.backup', citizen.backup())
    */

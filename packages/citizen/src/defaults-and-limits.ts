@@ -115,9 +115,7 @@ export const WATCH_ROOM_BYTES_MAX = 2 * 1024 * 1024
  * memory if all readers stall at once.
  */
 export const GROWING_WATCHES_MAX = 4
-/**
- * A watch with more unread bytes is paused. Needed because mirrors, and watches at older priests, have no flow control.
- */
+/** A watch with more unread bytes is paused. Needed because mirrors have no flow control. */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
 /** A mirror is `inTouch` while it is known to be at most this many ms out of date, as confirmed by a majority. */

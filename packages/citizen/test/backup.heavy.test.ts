@@ -125,12 +125,6 @@ describe('a backup', () => {
     ])
   })
 
-  test('is refused without asking a priest of the first release, which would close the connection', async () => {
-    const { world, alpha, citizen } = saving(undefined)
-    expect(await failure(world, whole(citizen.backup()))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
-    expect(alpha.asked('save')).toEqual([])
-  })
-
   test('rejects for a wrong option', async () => {
     const { world, citizen } = saving(3)
     const deadline = { deadline: 5 } as object

@@ -76,7 +76,7 @@ describe('the calls of a citizen', () => {
     const { world, alpha } = onePriest()
     const network = world.network()
     const citizen = await world.until(Citizen.connect({ at: [alpha.url], network, clock: world, chance: () => 0 }))
-    expect(alpha.asked('hello')).toEqual([{ type: 'hello', versions: [1, 5], parliament: null, seen: 0 }])
+    expect(alpha.asked('hello')).toEqual([{ type: 'hello', versions: [5, 5], parliament: null, seen: 0 }])
     expect(await world.until(citizen.put('a', '1'))).toEqual({ decree: 2, version: 2 })
   })
 
@@ -251,7 +251,7 @@ describe('invalid calls are refused before anything is sent', () => {
     expect(alpha.requests).toEqual([])
   })
 
-  test('for a value that is too long as JSON for an older priest, the message gives that length', async () => {
+  test('for a value that is too long as JSON for a subclass of the store, the message gives that length', async () => {
     const { world, alpha, citizen } = onePriest()
     const error = { code: 'TOO_LARGE', outcome: 'none', message: expect.stringContaining('have 1400') }
     await expect(world.until(citizen.put('k', '\n'.repeat(700_000)))).rejects.toMatchObject(error)

@@ -10,6 +10,7 @@ import {
   PEER_FRAME_BYTES_MAX,
   says,
   tryDecode,
+  versionRefusalText,
 } from '@paxon/wire'
 import type { Clock } from './clocks.js'
 import type { DialFailure, Network } from './network.js'
@@ -58,8 +59,10 @@ export interface PriestAnswer {
    * secret.
    */
   readonly isUnsure?: true
-  /** Why a certificate was not accepted, or that only one side speaks TLS. */
-  readonly tlsError?: string
+  /** Why a certificate was not accepted, that only one side speaks TLS, or which side is too old. */
+  readonly handshakeError?: string
+  /** Set with `handshakeError` if the priest shares no version of the client protocol with this program. */
+  readonly isOtherVersion?: true
   readonly tlsCause?: DialFailure['tlsCause']
   /** Any other reason why the dial failed, such as a refused connection or an unknown host. */
   readonly failure?: DialFailure | null
@@ -76,8 +79,8 @@ const AT_ONCE_MS = 1_000
 const ASK_AGAIN_MS = 100
 
 /** @internal Whether the query failed on a wrong secret, TLS setup or parliament, which a retry would not fix. */
-export const isShutOut = ({ secretError, tlsError, isForeign }: PriestAnswer): boolean =>
-  secretError !== null || tlsError !== undefined || isForeign === true
+export const isShutOut = ({ secretError, handshakeError, isForeign }: PriestAnswer): boolean =>
+  secretError !== null || handshakeError !== undefined || isForeign === true
 
 /**
  * Queries `urls` concurrently, then the addresses that `leadsTo` finds in the answers. Each address is queried once.
@@ -157,6 +160,10 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
         isAbsent: code === CLOSE.ABSENT,
         isForeign: code === CLOSE.WRONG_PARLIAMENT,
         secretError: code === CLOSE.UNPROVED ? `${url}: ${reason}` : null,
+        ...(code === CLOSE.VERSION && {
+          handshakeError: `${url}: ${versionRefusalText(reason)}`,
+          isOtherVersion: true,
+        }),
       })
     connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }]))
     if (request !== undefined) connection.send(encodeRequests([request()]))
@@ -168,7 +175,7 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
 }
 
 function causeOf(failure: DialFailure | null): Partial<PriestAnswer> {
-  if (failure?.kind === 'tls') return { tlsError: failure.message, tlsCause: failure.tlsCause }
+  if (failure?.kind === 'tls') return { handshakeError: failure.message, tlsCause: failure.tlsCause }
   if (failure && says('secret-unknown', failure.message)) return { secretError: failure.message, isUnsure: true }
   return failure?.kind === 'unproved' ? { secretError: failure.message } : { failure }
 }

@@ -41,7 +41,7 @@ type Machine = Partial<LoadedCharter> & {
   secrets?: string[]
   status?: object
   fails?: Partial<PriestAnswer>
-  isOld?: true
+  tellsNoCharter?: true
 }
 
 async function check(
@@ -62,7 +62,13 @@ async function check(
   const found = await findPriests(local, SEATS.map(urlOf), async (url, secret) => {
     const name = new URL(url).hostname
     dialled.add(name)
-    const { secrets = [local.secret, ...local.otherSecrets], status, fails, isOld, ...own } = machines[name] ?? {}
+    const {
+      secrets = [local.secret, ...local.otherSecrets],
+      status,
+      fails,
+      tellsNoCharter,
+      ...own
+    } = machines[name] ?? {}
     const nothing = { welcome: null, reply: null, isAbsent: false, secretError: null }
     if (fails || !secrets.includes(secret)) return { ...nothing, ...(fails ?? { secretError: 'wrong' }) }
     const charter = {
@@ -76,7 +82,10 @@ async function check(
       hasMoreUses: false,
       ...own,
     }
-    const body = encodeClients({ clients: [], recentMs: 0, leftOut: 0, charter: isOld ? undefined : charter }, 1e6)
+    const body = encodeClients(
+      { clients: [], recentMs: 0, leftOut: 0, charter: tellsNoCharter ? undefined : charter },
+      1e6,
+    )
     const told = {
       ...legislator(name),
       parliament: 'one',
@@ -177,11 +186,11 @@ describe.each(['beta', 'learner'])('%s is named', (name) => {
     [{ issuer: idOf(newCa.cert) }, 'differs', /ca\.key/],
     [{ status: { rightsDigest: 'other' } }, 'differs', /rights\.json/],
     [{ status: { unusableFiles: true } }, 'differs', /unusable/],
-    [{ fails: { tlsError: 'failed', tlsCause: 'unknown authority' } }, 'differs', /certificate/],
+    [{ fails: { handshakeError: 'failed', tlsCause: 'unknown authority' } }, 'differs', /certificate/],
     [{ fails: { failure: { kind: 'refused', message: 'ECONNREFUSED' } } }, 'no answer', /ECONNREFUSED/],
     [{ fails: {} }, 'no answer', /silent/],
     [{ status: { name: 'alpha' } }, 'no answer', /another priest/],
-    [{ isOld: true }, 'too old', /upgrade/],
+    [{ tellsNoCharter: true }, 'no answer', /does not report/],
   ])('in scene %#', async (machine, state, reason) => {
     write({ ...BOTH_SECRETS, ...BOTH_CAS, secret: NEW })
     const { priests, ...report } = await check({ [name]: machine })
@@ -254,7 +263,7 @@ describe('after a change of the roll', () => {
   })
 
   test('an address that no priest tells is named, and a roll that still changes gives no file', async () => {
-    expect((await check(everywhere({ isOld: true }), roll)).text).toMatch(/address of delta/)
+    expect((await check(everywhere({ tellsNoCharter: true }), roll)).text).toMatch(/address of delta/)
     expect(await check({}, { ...roll, wanted: ['alpha', 'gamma'] })).toMatchObject({ config: null })
   })
 })

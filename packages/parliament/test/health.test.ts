@@ -19,7 +19,7 @@ let decree: number
 
 function replyTo({ type }: CitizenRequest, name: string, url: string): unknown {
   const [id, parliament, president] = [1, PARLIAMENT, 'alpha']
-  if (type === 'hello') return { type: 'welcome', version: 1, parliament, name, president, priests }
+  if (type === 'hello') return { type: 'welcome', version: 5, parliament, name, president, priests }
   if (type === 'session') return { type: 'answer', id, decree: ++decree, parliament, by: name, body: new Uint8Array() }
   const seats = NAMES.map((name) => ({ name, present: true }))
   return { type, id, status: { ...legislator(name, { url, president, applied: decree }), seats } }

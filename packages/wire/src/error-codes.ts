@@ -50,18 +50,13 @@ export const ERROR_CODES = {
   WRONG_PARLIAMENT: 'none',
   /** The secret differs from the parliament's, or only one side has one. */
   WRONG_SECRET: 'none',
-  /**
-   * The citizen's secret lacks the right for this call. Older clients do not know this code, and get a different one.
-   */
+  /** The citizen's secret lacks the right for this call. */
   FORBIDDEN: 'none',
   /** No parliament has been founded here yet. */
   UNFOUNDED: 'none',
   /** This priest's law is behind what the citizen has already seen. */
   BEHIND: 'none',
-  /**
-   * A paged read cannot continue: the next page was requested too late, or the priest that kept its state is gone. Only
-   * paged reads get this code, since older clients do not know it.
-   */
+  /** A paged read cannot continue: the next page was requested too late, or the priest that kept its state is gone. */
   STATE_GONE: 'none',
   /** The call was aborted by its caller. */
   ABORTED: 'unknown',

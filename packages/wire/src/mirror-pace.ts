@@ -1,6 +1,6 @@
 /**
  * Mirrors (client-side caches) poll their priest. A priest with many of them answers with a special body, which asks
- * them to poll less often; older clients ignore it. That body starts with this byte, which no JSON answer of the
+ * them to poll less often. That body starts with this byte, which no JSON answer of the
  * key-value law does.
  */
 const MARK = 0

@@ -33,7 +33,7 @@ export const peerHelloSchema = object({
   /** The parliament that the sender belongs to; null while it has not been founded. */
   founding: foundingSchema.nullable(),
   law: lawSchema,
-  /** Describes a user-defined law. Omitted with the built-in law, and by older releases (docs/internals/LAWS.md). */
+  /** Describes a user-defined law. Omitted with the built-in law (docs/internals/LAWS.md). */
   ownLaw: object({
     digest: object({ number: numberSchema, decrees: digestSchema, answers: digestSchema }).nullable(),
     boundary: object({ number: numberSchema, snapshot: z.string().regex(/^[0-9a-f]{32}$/) }).nullable(),
@@ -41,7 +41,7 @@ export const peerHelloSchema = object({
     base: numberSchema,
     /** The last decree in the sender's ledger when it was given this law. */
     loadedAt: numberSchema,
-    /** The decree that had paused the law when the sender was given it. Missing if it was running, and up to 0.13.0. */
+    /** The decree that had paused the law when the sender was given it. Missing if it was running. */
     loadedInPause: numberSchema.optional(),
     /** Missing for revision 1. */
     revision: numberSchema.optional(),

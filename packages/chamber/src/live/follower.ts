@@ -66,7 +66,7 @@ export interface FollowerOptions {
   /** Defaults to the browser's WebSockets. */
   readonly network?: Network | undefined
   readonly founders?: readonly string[] | undefined
-  /** The parliament's id, which priests before 0.7 do not report. */
+  /** The parliament's id. */
   readonly parliament?: string | null | undefined
   /** Resolves when the page is visible. Status polling pauses until then. */
   readonly whenSeen: () => Promise<void>
@@ -133,7 +133,7 @@ export class Follower {
     return teamOf(this.priests)
   }
 
-  /** Whether the priests report that they require a secret. Those before 0.8 may not report it. */
+  /** Whether the priests report that they require a secret. */
   get hasSecret(): boolean {
     return this.priests.some(({ status }) => status?.entry !== undefined || status?.onOtherSecrets !== undefined)
   }
@@ -156,7 +156,7 @@ export class Follower {
     const missing = priests.filter((priest) => !citizens.has(priest.name) || isDown(priest)).map(({ name }) => name)
     const asked = new Map([...citizens].filter(([name]) => !missing.includes(name)))
     const list = await askClients(asked, { ...question, deadlineMs: LISTS_MS_MAX })
-    return { ...list, untold: [...list.untold, ...missing.map((name) => untoldClients(name, 'no answer'))] }
+    return { ...list, untold: [...list.untold, ...missing.map(untoldClients)] }
   }
 
   /** Fetches a priest's encoded metrics; undefined if it reports none. @throws ParliamentError */
@@ -282,7 +282,7 @@ export class Follower {
 
   /**
    * Watches all keys to learn the decrees. This is the fallback when a priest's status omits its last decrees, as it
-   * does in older releases or if the page's rights are limited. The watch starts near the latest decree, since the full
+   * does if the page's rights are limited. The watch starts near the latest decree, since the full
    * history may be large.
    */
   private async watch(): Promise<void> {

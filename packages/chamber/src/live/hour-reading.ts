@@ -1,4 +1,3 @@
-import { ACCOUNTS_LEVEL } from '@paxon/law'
 import { systemClock } from '@paxon/messenger'
 import { decodeSamples, SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
 import type { Follower } from './follower.js'
@@ -7,24 +6,15 @@ import { type Life, lifeOf, sampleWith } from './hour.js'
 import { type Marks, marksOf } from './hour-marks.js'
 import { areAllAsked, furthestOf, type LivePriest } from './live-scene.js'
 
-/**
- * A priest keeps metric samples if its release supports this feature level (cluster version), even if the parliament
- * still runs at a lower one.
- */
-const SAMPLES_LEVEL = ACCOUNTS_LEVEL
-
 /** The most that a priest's newest metric sample lags behind the present, since samples are updated on a timer. */
 const TICK_MS_MAX = 250
 
 /** Returns wall-clock time, which, unlike the monotonic clock, advances while a laptop sleeps. */
 const wallNow = (): number => systemClock.wallNow?.() ?? 0
 
-/** Returns why a priest is not asked for its samples, or null if it is. */
-export function whyUnasked({ status, silence }: LivePriest): 'rights' | 'too old' | 'no answer' | null {
-  if (status?.entry !== undefined) return 'rights'
-  if (status === null || silence !== null) return 'no answer'
-  return (status.latestLevel ?? 0) < SAMPLES_LEVEL ? 'too old' : null
-}
+/** Whether a priest is asked for its samples. Only the main secret may read them. */
+const isAsked = ({ status, silence }: LivePriest): boolean =>
+  status !== null && silence === null && status.entry === undefined
 
 /**
  * Fetches each priest's last hour of metrics whenever the charts advance by one time step. Samples fetched before a
@@ -52,7 +42,7 @@ export class HourReading {
     const end = toldTo - (toldTo % SAMPLE_MS)
     if (this.isUnderWay || end === this.told?.end || !areAllAsked(priests)) return
     this.isUnderWay = true
-    const asked = priests.filter((priest) => whyUnasked(priest) === null)
+    const asked = priests.filter(isAsked)
     const fresh = (await Promise.all(asked.map(({ name }) => this.ask(name)))).flat()
     this.isUnderWay = false
     const isKept = ({ priest, life, samples }: Life) =>

@@ -50,7 +50,7 @@ async function readValueBefore(citizen: Citizen, { key, decree }: HistoryChange,
     for await (const entry of citizen.past({ key }, { before: decree, signal })) value = entry.value
     return value
   } catch (error) {
-    // Priests before 0.8 answer `BAD_REQUEST`.
+    // `BAD_REQUEST` means that the parliament has not come to `decree`.
     if (error instanceof ParliamentError && ['STATE_GONE', 'BAD_REQUEST'].includes(error.code)) return undefined
     throw error
   }

@@ -90,16 +90,12 @@ export function passedOf(priests: readonly LivePriest[]): number {
   return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
 }
 
-/**
- * Converts a priest to the input of `judgeHealth`. Parliament ids are blanked, so that priests before 0.7, which report
- * none, do not seem to belong to another parliament.
- */
+/** Converts a priest to the input of `judgeHealth`. */
 export function sightingOf(priest: LivePriest, url = ''): Sighting {
   const { name, status, silence } = priest
   const absence = absenceOf(priest)
   const absent = absence === 'cut off'
-  if (status !== null && silence === null)
-    return { ...status, absent, parliament: status.parliament === null ? null : '' }
+  if (status !== null && silence === null) return { ...status, absent, parliament: status.parliament ?? null }
   const secret = priest.refusesSecret
     ? ({ refusesSecret: true } as const)
     : says('secret-unknown', silence ?? '') && ({ doubtsSecret: true } as const)
@@ -146,10 +142,7 @@ export function absenceOf({ status, silence, trouble, hearsay }: LivePriest): Ab
   return trouble ?? (silence.includes(`(${CLOSE.ABSENT}`) ? 'cut off' : 'no answer')
 }
 
-/**
- * Returns the roll's members according to the most up-to-date priest. Older releases report no roll, and all their
- * priests are members.
- */
+/** Returns the roll's members according to the most up-to-date priest. While none reports it, all priests count. */
 export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] {
   const told = priests.flatMap(({ status }) => (status?.seats === undefined ? [] : [status]))
   const seats = told.sort((a, b) => b.applied - a.applied)[0]?.seats
@@ -159,7 +152,7 @@ export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] 
   )
 }
 
-/** The current president. `quorum` and `lastPassed` are missing if it is unreachable or runs an older release. */
+/** The current president. `quorum` and `lastPassed` are missing if it is unreachable. */
 export interface LivePresident extends Pick<PriestStatus, 'quorum' | 'lastPassed'> {
   readonly name: string
   readonly ballot: Ballot
@@ -179,7 +172,7 @@ export function presidentOf(priests: readonly LivePriest[]): LivePresident | nul
 
 /**
  * Whether the parliament runs a custom law (state machine), without keys or locks. Its priests report no `store`. Nor
- * do older releases, but those also report no `roll`.
+ * does a priest that has no law yet, but that also reports no `roll`.
  */
 export const hasOwnLaw = (priests: readonly LivePriest[]): boolean =>
   priests.some(({ status }) => status?.roll !== undefined && status.store === undefined)

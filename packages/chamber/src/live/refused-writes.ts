@@ -18,7 +18,7 @@ export interface RefusedTeam {
  * Whether writes are refused other than by the rate limit (`limited`). `refusals` also counts reads, and `writes -
  * passed` also counts writes in flight, so the smaller of the two is used.
  */
-const isRefused = ({ refusals, writes, passed = writes, limited = 0 }: ClientCounts): boolean =>
+const isRefused = ({ refusals, writes, passed, limited }: ClientCounts): boolean =>
   // Rates are fractions, so equal counts can differ by a rounding error.
   Math.min(refusals, writes - passed) - limited > 1e-6
 

@@ -6,7 +6,7 @@ type Rights = NonNullable<PriestStatus['rights']>
 /** The account or rights-file entry whose secret the page uses. */
 export interface Team {
   readonly name: string
-  /** Null for priests up to 0.8, which do not report rights. */
+  /** Null if the priests do not report the rights, as when they are too long. */
   readonly rights: Rights | null
 }
 

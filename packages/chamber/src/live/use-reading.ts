@@ -19,7 +19,6 @@ export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circums
   isTeam: team !== null,
   hasSecret,
   hasMajority: pauseOf(priests) !== 'no majority',
-  level: Math.max(1, ...priests.map(({ status }) => status?.level ?? 1)),
 })
 
 export type RatedList = Omit<ClientList, 'clients'> & { readonly clients: readonly RatedClient[] }

@@ -40,7 +40,6 @@ class SteadyPriest {
   readonly priest = new FakePriest(new World(), 'alpha', this.parliament, {
     president: 'alpha',
     script: (request, priest, connection) => {
-      if (request.type === 'hello') return { ...priest.answer(request), version: 2 } as CitizenReply
       if (request.type !== 'watch') return priest.answer(request)
       this.watch = { id: request.id, connection }
       return { type: 'watching', id: request.id, decree: request.after ?? 0 }

@@ -44,8 +44,7 @@ export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   for (const priest of asked.answered) {
     const told = asked.rotations.get(priest)
     const ms = told?.secrets.find((each) => each.account === account)?.watchedMs
-    if (told === undefined) doubts.push({ ms: null, why: `${priest} is too old to remember uses` })
-    else if (ms === undefined) doubts.push({ ms: null, why: `${priest} does not know this rotation` })
+    if (ms === undefined) doubts.push({ ms: null, why: `${priest} does not know this rotation` })
     else
       doubts.push({
         ms,

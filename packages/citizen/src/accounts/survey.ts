@@ -20,10 +20,7 @@ export interface Survey {
   readonly clients: readonly ListedClient[]
   readonly answered: readonly string[]
   readonly unanswered: readonly string[]
-  /**
-   * For each priest that answered, by name, the secret rotations that it reports. Undefined if the priest is too old to
-   * report them.
-   */
+  /** For each priest that answered, by name, the secret rotations that it reports. */
   readonly rotations: ReadonlyMap<string, Rotations | undefined>
   /** Store statistics from the priest that has applied the most decrees. */
   readonly store: PriestStatus['store']

@@ -4,8 +4,8 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Call } from './call.js'
 
 // A call's body is encoded before we know which priest will get it. It uses the compact "attached" form: JSON, followed
-// by its long strings as raw bytes. If the priest turns out not to support that form, this file converts the body to
-// plain JSON.
+// by its long strings as raw bytes. If the priest turns out to run another law than the built-in one, this file
+// converts the body to plain JSON.
 
 /**
  * Bodies given to `propose` or `inquire` that happen to look like our compact "attached" encoding. They are the user's
@@ -36,7 +36,7 @@ export function detach(call: Call): ParliamentError | null {
   if (body.length <= BODY_BYTES_MAX) return null
   return new ParliamentError(
     'TOO_LARGE',
-    `Key and value have ${body.length} bytes as JSON, where a quote or a newline has two; ${BODY_BYTES_MAX} are the most for a priest before 0.7, or one with a subclass of the store.`,
+    `Key and value have ${body.length} bytes as JSON, where a quote or a newline has two; ${BODY_BYTES_MAX} are the most for a priest with a subclass of the store.`,
   )
 }
 

@@ -97,7 +97,7 @@ export async function writeAll(
     underWay.chars -= chars
     wake()
   }
-  // `bulky` is an entry so large that a parliament below feature level 8 refuses it. Write it first, so that such a
+  // `bulky` is an entry so large that a subclass of the store refuses it. Write it first, so that such a
   // refusal leaves all other keys unwritten.
   if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
@@ -133,7 +133,7 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
 
 /**
  * Validates the entries. Duplicate keys are rejected, since concurrent writes may pass in any order.
- * @returns all entries, and as `bulky` the first one that is too large for the plain JSON encoding of older priests
+ * @returns all entries, and as `bulky` the first one that is too large as plain JSON
  */
 function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) => Write) {
   let bulky: readonly [string, string] | null = null

@@ -256,7 +256,7 @@ class KeptKey {
       if (latest !== undefined && error.outcome === 'unknown') latest.isDoubtful = true
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
       // The value is too large: reject only this `set`, and keep the previous value. `set` cannot detect this in
-      // advance, since older priests have a lower limit.
+      // advance, since a subclass of the store has a lower limit.
       this.#unwritten.delete(latest)
       latest.reject(errorFor(latest, error))
       return { ok: false, decree: 0 }

@@ -247,7 +247,7 @@ export class OpenWatches {
     const size = page.entries.reduce((size, { key, value }) => size + key.length + value.length, 0)
     const carried = tookMs === undefined ? 0 : (size * times.firstTimeoutMs) / Math.max(1, tookMs)
     const room = Math.ceil(Math.max(carried, WINDOW_BYTES / 2 / (1 + this.#pagesAwaited)))
-    // Priests before 0.6 ignore the byte budget `room`, so also estimate an entry limit.
+    // `room` limits the page's bytes, and `limit` its entries, by the size of those so far.
     const rest = async (limit = Math.ceil((room / size) * page.entries.length)) => {
       const askedAt = clock.now()
       this.#pagesAwaited += 1

@@ -56,7 +56,7 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
     expect(await isHeld('jobs/a')).toBe(false)
   })
 
-  test('a lease ends if one of its keys lies there, even if an older client goes on renewing it', async () => {
+  test('a lease ends if one of its keys lies there, even if a raw client goes on renewing it', async () => {
     const [lost, kept] = await settled(island, Promise.all([service.lease({ ttlMs }), service.lease({ ttlMs })]))
     const keys = KEPT.flatMap((prefix) => [prefix, `${prefix}\u{10ffff}`])
     const puts = [lost, kept].flatMap((lease) => keys.map((key) => service.put(`${key}${lease.id}`, '', { lease })))
@@ -64,7 +64,7 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
     service.close()
     await island.until(() => island[at].status.applied === island.president.status.applied)
     takeJobs()
-    const older = island.rawAs('billing', island[at], 1)
+    const older = island.rawAs('billing', island[at])
     const body = renewQuestion([lost.id, kept.id])
     for (let ms = 0; ms <= ttlMs; ms += 200) {
       const reply = await older.reply(older.ask({ type: 'inquiry', level: 'linearizable', seen: 0, left: 1_000, body }))

@@ -154,14 +154,6 @@ describe('with three priests', () => {
     ])
   })
 
-  test.each([1, 2])('a citizen of version %d gets codes that it knows', async (version) => {
-    const old = island.rawAs('billing', island.follower, version)
-    expect(await replyTo(old, petition(await old.session(), 1, putBody('cfg/a', '')))).toBe('BAD_REQUEST')
-    expect(await replyTo(old, inquiry(getQuestion('-')))).toBe('REFUSED_BY_LAW')
-    expect(await replyTo(old, { type: 'watch', topic: { prefix: '' }, after: null, seen: 0 })).toBe('BAD_REQUEST')
-    expect(await replyTo(old, { type: 'save', left })).toBe('BAD_REQUEST')
-  })
-
   test('a mirror stays in touch, although its confirmations are reads', async () => {
     const mirror = island.as('billing').mirror({ prefix: 'cfg/' })
     await settled(island, mirror.ready)

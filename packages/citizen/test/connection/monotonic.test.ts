@@ -27,7 +27,7 @@ describe('no inquiry shows an earlier state than one before it (section 3.3.4 of
     expect((await world.until(citizen.get('a', { level: 'local' }))).decree).toBe(9)
     alpha.script = asOf(8)
     expect(await world.until(citizen.get('a', { level: 'local' }))).toMatchObject({ decree: 9, by: 'beta' })
-    expect(beta.asked('hello')).toEqual([{ type: 'hello', versions: [1, 5], parliament: alpha.parliament.id, seen: 9 }])
+    expect(beta.asked('hello')).toEqual([{ type: 'hello', versions: [5, 5], parliament: alpha.parliament.id, seen: 9 }])
     expect(beta.asked('inquiry')).toMatchObject([{ seen: 9 }])
   })
 
@@ -210,7 +210,7 @@ describe('a citizen never mixes up two parliaments', () => {
           alpha.say(...alpha.asked('session').flatMap((request) => alpha.answer(request) ?? []))
         }
         const welcome = () =>
-          beta.say({ type: 'welcome', version: 1, parliament, name: beta.name, president: null, priests: {} })
+          beta.say({ type: 'welcome', version: 5, parliament, name: beta.name, president: null, priests: {} })
         for (const act of when === 'before' ? [welcome, open] : [open, welcome]) {
           act()
           await world.pass(50)

@@ -3,7 +3,7 @@ import type { Citizen, PastEntry } from '@paxon/citizen'
 import { putBody, type TransactOperation, transactBody } from '@paxon/law'
 import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.js'
 import { collect, SHORT, setUp } from '../../../../testing/citizen/past-states.js'
-import { PAST_HOLD_MS, Watches } from '../../../../testing/internals.js'
+import { PAST_HOLD_MS } from '../../../../testing/internals.js'
 import { drawer, type Host } from '../../../../testing/priest/host.js'
 import type { Island } from '../../../../testing/priest/island.js'
 import { storeOf } from '../../../../testing/priest/past-store.js'
@@ -183,21 +183,4 @@ test('it never ends early without an error', async () => {
   expect(await failure(island, collect(aborted))).toEqual(said('ABORTED', 'none'))
   citizen.close()
   expect(await failure(island, collect(closed))).toEqual(said('CLOSED', 'none'))
-})
-
-test('a priest that ignores the request, as those before 0.8 do, is passed over or gives an error', async () => {
-  const { island, citizen, soon, past } = await setUp({}, ALL)
-  await soon(citizen.put('k', 'old'))
-  const { decree } = await soon(citizen.put('k', 'new'))
-  const { watch } = Watches.prototype
-  const older = (...[watcher, { past: _, ...request }]: Parameters<typeof watch>) => [watcher, request] as const
-  const spy = jest.spyOn(Watches.prototype, 'watch')
-  spy.mockImplementationOnce(function (this: Watches, ...asked) {
-    watch.call(this, ...older(...asked))
-  })
-  expect(await past({ key: 'k' }, decree)).toMatchObject([{ value: 'old' }])
-  spy.mockImplementation(function (this: Watches, ...asked) {
-    watch.call(this, ...older(...asked))
-  })
-  expect(await past({ key: 'k' }, decree, citizenOf(island, ALL))).toEqual(said('BAD_REQUEST', 'none', /before 0\.8/))
 })

@@ -5,7 +5,6 @@ import {
   forwardsTo,
   type Script,
   serving,
-  servingAsVersion2,
 } from '../../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../../testing/citizen/world.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
@@ -21,23 +20,6 @@ function setUp(names: readonly string[], script: Script) {
   return { world, parliament, priests, citizen: world.citizen({ at: priests.map(({ url }) => url), chance: () => 0 }) }
 }
 const next = (citizen: Citizen) => citizen.watch(key).next()
-
-test('where all priests run a release without watches, the watch says so', async () => {
-  const { world, priests, citizen } = setUp(['alpha', 'beta'], (request, priest) => priest.answer(request))
-  await expect(world.until(next(citizen))).rejects.toMatchObject({
-    code: 'BAD_REQUEST',
-    message: expect.stringContaining('release'),
-  })
-  expect(priests.flatMap((priest) => priest.asked('watch'))).toEqual([])
-})
-
-test('one priest that knows watches is enough', async () => {
-  const { world, priests, citizen } = setUp(['alpha', 'beta', 'gamma'], (request, priest, connection) =>
-    (priest.name === 'gamma' ? serving : (asked: typeof request) => priest.answer(asked))(request, priest, connection),
-  )
-  expect((await world.until(next(citizen))).value).toMatchObject({ kind: 'state', entries: [] })
-  expect(priests.map((priest) => priest.asked('watch').length)).toEqual([0, 0, 1])
-})
 
 test('UNREACHABLE if no priest serves the watch before the deadline; after that it outlasts any interruption', async () => {
   const { world, priests, citizen } = setUp(['alpha'], serving)
@@ -105,24 +87,6 @@ test('a watch is refused at once by a citizen that was closed, and leaves no tim
   expect(world.pending).toBe(0)
 })
 
-test('an older priest that sends more than the program reads is stopped, and later asked for the rest', async () => {
-  const { world, parliament, priests, citizen } = setUp(['alpha'], servingAsVersion2)
-  const [alpha] = priests as [FakePriest]
-  const events = citizen.watch(key)
-  await world.until(events.next())
-  const id = alpha.asked('watch')[0]?.id ?? 0
-  const value = 'x'.repeat(1024 * 1024)
-  for (let decree = 11; decree <= 16; decree++)
-    alpha.say({ type: 'event', id, decree, body: Buffer.from(JSON.stringify([['a', value, decree]])) })
-  for (let decree = 1; decree < 14; decree++) parliament.pass()
-  await world.pass(100)
-  expect(alpha.asked('unwatch')).toHaveLength(1)
-  for (const decree of [11, 12, 13, 14]) expect((await world.until(events.next())).value?.decree).toBe(decree)
-  await world.until(events.next())
-  expect(alpha.asked('watch').at(-1)).toMatchObject({ after: 14 })
-  expect(alpha.asked('more')).toEqual([])
-})
-
 test('a watch that was served goes on although one priest refuses the secret, while the others cannot be reached', async () => {
   const { world, priests, citizen } = setUp(['alpha', 'beta'], serving)
   const [alpha, beta] = priests as [FakePriest, FakePriest]
@@ -155,22 +119,6 @@ test('the first call of a citizen shows no earlier state than what it was told b
   await world.pass(10)
   expect(priests[0]?.asked('inquiry').at(-1)).toMatchObject({ seen: 10, hasSeen: true })
   citizen.close()
-})
-
-test('when an older priest skips to the state, another is asked first, and unread changes still arrive', async () => {
-  const { world, parliament, priests, citizen } = setUp(['alpha', 'beta'], servingAsVersion2)
-  const [alpha, beta] = priests as [FakePriest, FakePriest]
-  const events = citizen.watch(key)
-  await world.until(events.next())
-  const id = alpha.asked('watch')[0]?.id ?? 0
-  for (let decree = 1; decree < 9; decree++) parliament.pass()
-  alpha.say(
-    { type: 'event', id, decree: 2, body: Buffer.from('[["a","v",2]]') },
-    { type: 'state', id, decree: 9, body: Buffer.from('{"value":"w","version":9}') },
-  )
-  await world.pass(100)
-  expect(beta.asked('watch')).toMatchObject([{ after: 2 }])
-  for (const kind of ['change', 'state']) expect((await world.until(events.next())).value).toMatchObject({ kind })
 })
 
 test('a change that comes twice is not given, and the watch starts over with a warning', async () => {

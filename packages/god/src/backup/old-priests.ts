@@ -73,9 +73,11 @@ async function lookAt(
   isTaken: PortCheck,
 ): Promise<Sighting> {
   const answer = await askPatiently(url, access, ANSWER_MS)
-  const { welcome, reply, secretError, tlsError } = answer
-  if (tlsError !== undefined)
-    throw usage(`something runs where a priest of this parliament was, and has to be asked or ended first: ${tlsError}`)
+  const { welcome, reply, secretError, handshakeError } = answer
+  if (handshakeError !== undefined)
+    throw usage(
+      `something runs where a priest of this parliament was, and has to be asked or ended first: ${handshakeError}`,
+    )
   if (secretError !== null)
     throw usage(
       `a priest is running where one of this parliament was, and does not know this secret (${secretError}): give the --secret-file of the parliament, or end that priest first`,

@@ -509,7 +509,7 @@ interface Running {
 /** Runs a priest of the parliament, as far as it is asked for that. */
 function run(hub: MemoryHub, name: Name, running: Running = {}): void {
   const { host = name, role = 'legislator', isAbsent = false, president = () => null } = running
-  const welcome = { type: 'welcome', version: 1, parliament: PARLIAMENT, name, president: null, priests: {} } as const
+  const welcome = { type: 'welcome', version: 5, parliament: PARLIAMENT, name, president: null, priests: {} } as const
   const status = () => legislator(name, { role, state: role, why: running.why ?? null, president: president() })
   const onConnection = (connection: Connection) => {
     if (isAbsent) return connection.close(CLOSE.ABSENT, 'absent')

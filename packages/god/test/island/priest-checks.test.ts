@@ -27,7 +27,7 @@ function run(port: number, parliament: () => string | null): void {
     connection.onFrame = () =>
       connection.send(
         encodeReplies([
-          { type: 'welcome', version: 1, parliament: parliament(), name: ALPHA, president: null, priests: {} },
+          { type: 'welcome', version: 5, parliament: parliament(), name: ALPHA, president: null, priests: {} },
           { type: 'status', id: 1, status: legislator(ALPHA, { state: 'catching up' }) },
         ]),
       )

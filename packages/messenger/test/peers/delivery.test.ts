@@ -1,13 +1,12 @@
 import { ManualClock } from '../../src/index.js'
 import { Arrival, Delivery } from '../../src/peers/delivery.js'
 
-function sender(sendsReceipts = true) {
+function sender() {
   const clock = new ManualClock()
   const seen = { pings: 0, deaths: 0, pausedMs: 0 }
   const delivery = new Delivery({
     clock: { now: () => clock.now() + seen.pausedMs, after: (ms, call) => clock.after(ms, call) },
     silentMs: 3_000,
-    sendsReceipts,
     connection: { ping: () => seen.pings++ },
     onDead: () => seen.deaths++,
   })
@@ -57,19 +56,6 @@ test('receipts keep a connection alive, and further writes do not', () => {
     send(10_000)
     clock.advance(100)
   }
-  expect(seen.deaths).toBe(1)
-})
-
-test.each([
-  [100, 3_000],
-  [60_000, 6_000],
-  [8_000_000, 19_800],
-])('a peer that sends no receipts has for %i bytes %i ms', (bytes, ms) => {
-  const { clock, seen, send } = sender(false)
-  send(bytes)
-  clock.advance(ms - 1)
-  expect(seen.deaths).toBe(0)
-  clock.advance(2)
   expect(seen.deaths).toBe(1)
 })
 

@@ -1,7 +1,6 @@
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodePeerFrame } from '@paxon/wire'
 import { helloOf } from '../../../../testing/wire/builders.js'
-import { RECEIPTS_VERSION } from '../../src/peers/delivery.js'
 import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork, urlOf } from './test-network.js'
 
 const OTHER_BIRTH = birthOf('0123456789abcdef')
@@ -172,7 +171,7 @@ describe('handshake', () => {
           heard !== null && heard.birth !== hello.birth ? { code: CLOSE.WRONG_PARLIAMENT, reason: 'taken' } : null,
       })
       const first = network.rawPeer(ALPHA, 'first')
-      first.sendHello(helloOf(BETA, { versions: [1, RECEIPTS_VERSION] }))
+      first.sendHello(helloOf(BETA))
       network.settle()
       const rival = network.priest(BETA)
       rival.hello = helloOf(BETA, { birth: OTHER_BIRTH })

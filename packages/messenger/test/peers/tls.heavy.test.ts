@@ -5,7 +5,6 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
 import { helloOf } from '../../../../testing/wire/builders.js'
 import { type Listener, ManualClock, Messenger, systemClock, TlsNetwork, WebSocketNetwork } from '../../src/index.js'
-import { RECEIPTS_VERSION } from '../../src/peers/delivery.js'
 import { MESSENGER_LIMITS } from '../../src/peers/limits.js'
 import { ALPHA, BETA, page } from './test-network.js'
 
@@ -29,7 +28,7 @@ function priest(me: Name, clock: ManualClock) {
     clock,
     random: () => 0.5,
     me,
-    hello: () => helloOf(me, { versions: [1, RECEIPTS_VERSION] }),
+    hello: () => helloOf(me),
     refusalOf: () => null,
     onConnected: () => {},
     onLost: () => {},

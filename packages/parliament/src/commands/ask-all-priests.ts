@@ -231,6 +231,7 @@ export async function surveyPriests(
     slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer
     const status = statusIn(answer)
+    if (answer.isOtherVersion) warningsOnStderr.warn({}, `cannot connect to ${answer.handshakeError}`)
     if (answer.isUnsure) unsure.add(url)
     else if (secretError !== null) secretErrors.set(url, secretError)
     if (status === null || welcome === null) return isAbsent ? 'absent' : answer.isLate === true ? 'silent' : null

@@ -33,26 +33,21 @@ export async function askForClients(values: Where, question: ClientsQuestion, ms
     const { reply } = answer
     if (reply?.type === 'status') {
       const told = 'body' in reply ? decodeClients(reply.body) : undefined
-      answers.set(`${reply.status.name} ${reply.status.url}`, clientsAnswerOf(reply.status.name, reply.status, told))
+      answers.set(`${reply.status.name} ${reply.status.url}`, clientsAnswerOf(reply.status.name, told))
     }
     return answer
   })
-  return clientListOf(
-    lines.map(({ name, url }) => answers.get(`${name} ${url}`) ?? untoldClients(name ?? url, 'no answer')),
-  )
+  return clientListOf(lines.map(({ name, url }) => answers.get(`${name} ${url}`) ?? untoldClients(name ?? url)))
 }
 
 /** How long a hung priest may delay the list of locks, as a multiple of the timeout of `status --watch`. */
 const PATIENCE = 3
 
-/**
- * Looks up which client is behind each lock holder and waiter, by who renews its lease.
- * @returns null if the caller's secret has limited rights and the priests are too old to list clients for such a secret
- */
+/** Looks up which client is behind each lock holder and waiter, by who renews its lease. */
 export async function nameClients<L extends HeldAndAwaited>(
   values: Where,
   locks: readonly L[],
-): Promise<WithClients<L>[] | null> {
+): Promise<WithClients<L>[]> {
   const leases = leasesOf(locks)
   if (leases.length === 0) return withClients(locks, { clients: [] })
   const ms = Math.min(values.deadline, PATIENCE * timesOf(values).watchedStatusMs)
@@ -61,7 +56,6 @@ export async function nameClients<L extends HeldAndAwaited>(
     if (error instanceof ParliamentError) return clientListOf([])
     throw error
   })
-  if (list.clients.length === 0 && list.untold.some(({ why }) => why === 'forbidden')) return null
   const named = withClients(locks, list)
   if (named.some(({ holders, waiting }) => [...holders, ...waiting].some(({ client }) => client === null)))
     for (const { message } of list.untold) printNote(message)

@@ -49,8 +49,6 @@ export const clients = command({
   run: async ({ values, json }) => {
     const asked = await askForClients(values, {}, values.deadline)
     if ((await priestAddresses(values)).guessed) sayGuessed()
-    const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
-    if (forbidden !== undefined && asked.clients.length === 0) throw new ParliamentError('FORBIDDEN', forbidden.message)
     // Detect a team's secret, which sees only that team's clients. With the main secret, the list would include this
     // very command, with a null `entry`. We fail below, so that a script with the wrong secret file does not mistake
     // one team's clients for all.

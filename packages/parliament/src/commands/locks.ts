@@ -22,8 +22,7 @@ export const locks = command({
     const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
     await asCitizen(values, async (citizen, signal) => {
       for await (const batch of inBatches(citizen.listLocks({ prefix }, { signal })))
-        for (const lock of (await nameClients(values, batch)) ?? batch)
-          await printLines(json ? [jsonLine(lock)] : linesOf(lock))
+        for (const lock of await nameClients(values, batch)) await printLines(json ? [jsonLine(lock)] : linesOf(lock))
     })
     return EXIT.DONE
   },

@@ -24,7 +24,7 @@ export async function showLock(name: string, { values, json }: Pick<Call<typeof 
     const status = await citizen.lockStatus(name, { signal })
     return { status, waiters: status.waiting.length === 0 ? [] : await waitersFor(name, citizen, signal) }
   })
-  const [named] = (await nameClients(values, [{ holders: status.holders, waiting: waiters ?? [] }])) ?? []
+  const [named] = await nameClients(values, [{ holders: status.holders, waiting: waiters ?? [] }])
   const result: Shown = named ? { ...status, holders: named.holders, waiters: waiters && named.waiting } : status
   print(json, result, textOf(name, result))
   return EXIT.DONE
@@ -32,7 +32,7 @@ export async function showLock(name: string, { values, json }: Pick<Call<typeof 
 
 /**
  * Returns a lock's waiters with their leases, which only `listLocks` reports. Returns undefined if the caller's rights
- * or the feature level do not allow that call.
+ * do not allow that call.
  */
 async function waitersFor(name: string, citizen: Citizen, signal: AbortSignal) {
   try {

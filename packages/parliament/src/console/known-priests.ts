@@ -34,9 +34,9 @@ export class KnownPriests {
   async find(): Promise<void> {
     const answers = [...(await this.search()).values()]
     if (answers.some(({ welcome }) => welcome !== null)) return
-    for (const { secretError, isUnsure, tlsError } of answers) {
+    for (const { secretError, isUnsure, handshakeError } of answers) {
       if (secretError !== null && !isUnsure) throw new ParliamentError('WRONG_SECRET', secretError)
-      if (tlsError !== undefined) throw new ParliamentError('UNREACHABLE', `cannot connect to ${tlsError}`)
+      if (handshakeError !== undefined) throw new ParliamentError('UNREACHABLE', `cannot connect to ${handshakeError}`)
     }
     if (this.given.guessed) throw noPriestFound()
   }

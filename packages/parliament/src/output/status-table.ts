@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, withoutControls } from '@paxon/law'
+import { withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import {
   changeOf,
@@ -164,13 +164,13 @@ export function changeText(lines: readonly StatusLine[]): string | null {
   return change && `A ${change.text}: "${advice('roll')}" says why.`
 }
 
-/** Returns the feature level of the priest's parliament. Priests of the first release report none. */
-const levelOf = ({ level }: StatusLine): number => level ?? FIRST_LEVEL
+/** Returns the feature level of the priest's parliament. */
+const levelOf = ({ level }: StatusLine): number => level ?? 0
 
 /** Returns a note naming the priests that run an older release, and the consequence; null if none does. */
 export function releaseText(lines: readonly StatusLine[]): string | null {
   const reached = lines.filter(({ pid }) => pid !== null)
-  const latestOf = ({ latestLevel }: StatusLine) => latestLevel ?? FIRST_LEVEL
+  const latestOf = ({ latestLevel }: StatusLine) => latestLevel ?? 0
   const latest = Math.max(...reached.map(latestOf))
   const older = reached.filter((line) => latestOf(line) < latest)
   if (older.length === 0) return null

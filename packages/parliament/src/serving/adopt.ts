@@ -227,7 +227,7 @@ async function askOthers({ me, founders, access, answerMs }: Adoption, beginning
   )
   for (const answer of answers) {
     const { name, url, welcome, isAbsent } = answer
-    const error = answer.secretError ?? answer.tlsError
+    const error = answer.secretError ?? answer.handshakeError
     if (error !== undefined)
       throw usage(`something runs at ${url}, the address of ${name}, and cannot be asked (${error}): stop it first`)
     if (welcome === null && !isAbsent) continue

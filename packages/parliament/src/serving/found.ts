@@ -157,8 +157,8 @@ function missingIn(answers: readonly Answer[], founders: readonly Founder[], at:
   for (const answer of answers) {
     const error = awaited.has(answer.url) ? charterError(answer.url, answer) : null
     if (error !== null) throw error
-    if (awaited.has(answer.url) && answer.tlsError !== undefined)
-      throw new ParliamentError('USAGE', `cannot connect to ${answer.tlsError}`)
+    if (awaited.has(answer.url) && answer.handshakeError !== undefined)
+      throw new ParliamentError('USAGE', `cannot connect to ${answer.handshakeError}`)
     // Wait for a priest that is catching up or absent: it may belong to a parliament without reporting so yet.
     if (statusIn(answer)?.state === 'catching up' || answer.isAbsent) awaited.set(answer.url, answer.url)
   }

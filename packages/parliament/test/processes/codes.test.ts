@@ -51,7 +51,7 @@ const failure = (exit: number, code: string, outcome: string, message = /./) => 
 })
 
 const hello = (change: Partial<Extract<CitizenRequest, { type: 'hello' }>> = {}): FrameParts =>
-  encodeRequests([{ type: 'hello', versions: [1, 1], parliament: null, seen: 0, ...change }])
+  encodeRequests([{ type: 'hello', versions: [5, 5], parliament: null, seen: 0, ...change }])
 
 /** Connects, and sends these frames. @returns why the other side closed the connection */
 async function closed(url: string, door: DoorName, ...frames: readonly FrameParts[]): Promise<CloseReason> {
@@ -134,7 +134,7 @@ test('codes and close codes as commands and sockets meet them', async () => {
   expect((await closed(godUrl, 'god', noise)).code).toBe(CLOSE.BAD_FRAME)
   expect(await closed(alpha.url, 'citizen', hello({ versions: [7, 9] }))).toEqual({
     code: CLOSE.VERSION,
-    reason: expect.stringContaining('7-9'),
+    reason: expect.stringContaining('upgrade the priest'),
   })
   expect(await closed(alpha.url, 'citizen', hello({ parliament: 'f'.repeat(32) }))).toEqual({
     code: CLOSE.WRONG_PARLIAMENT,

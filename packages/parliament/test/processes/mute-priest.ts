@@ -44,7 +44,7 @@ export async function openMutePriest(): Promise<MutePriest> {
 
 function answer(request: CitizenRequest): CitizenReply[] {
   if (request.type === 'hello')
-    return [{ type: 'welcome', version: 1, parliament: PARLIAMENT, name: ALPHA, president: ALPHA, priests: {} }]
+    return [{ type: 'welcome', version: 5, parliament: PARLIAMENT, name: ALPHA, president: ALPHA, priests: {} }]
   if (request.type !== 'session') return []
   return [{ type: 'answer', id: request.id, parliament: PARLIAMENT, decree: 1, by: ALPHA, body: new Uint8Array(0) }]
 }

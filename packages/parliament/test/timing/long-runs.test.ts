@@ -113,7 +113,7 @@ describe('at a door', () => {
     const all = heads.map((each) => framed(frameOf(typeof each === 'string' ? each : JSON.stringify(each))))
     expect(await exchange(port, upgradeRequest(path), ...all, CLOSE)).toBe('HTTP/1.1 101')
   }
-  const HELLO = [{ type: 'hello', versions: [1, 3], parliament: null, seen: 0 }]
+  const HELLO = [{ type: 'hello', versions: [5, 5], parliament: null, seen: 0 }]
   const hello = (run: string) => ({
     type: 'hello',
     versions: [1, 1],

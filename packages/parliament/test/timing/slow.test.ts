@@ -26,7 +26,7 @@ test('a citizen that asks for GiBs and reads nothing costs little memory, and de
     slow.pause()
     const say = (...requests: Parameters<typeof encodeRequests>[0]) =>
       slow.send(Buffer.concat(encodeRequests(requests)))
-    say({ type: 'hello', versions: [1, 1], parliament: null, seen: 0 })
+    say({ type: 'hello', versions: [5, 5], parliament: null, seen: 0 })
     const body = getQuestion('large')
     const other = island.citizen(priest.name)
     const load = new Load(other)

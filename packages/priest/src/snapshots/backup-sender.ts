@@ -63,7 +63,7 @@ export class BackupSender {
     // On this error the citizen retries after a pause, or tries another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
     // A client's `pauseLaw` sends this same request, and takes any answer to mean that the priests may now be
-    // restarted. So refuse until a majority has a snapshot of the paused law. Older clients rely on this too.
+    // restarted. So refuse until a majority has a snapshot of the paused law.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info

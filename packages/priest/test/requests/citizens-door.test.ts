@@ -25,7 +25,7 @@ const BETA = nameOf('beta')
 const FROM_BETA = { name: BETA, incarnation: 1, birth: birthOf('00000000000000b1') }
 const LIFE = lifeOf('00000000000000aa')
 const EARLIER_LIFE = lifeOf('00000000000000bb')
-const HELLO = Buffer.concat(encodeRequests([{ type: 'hello', versions: [1, 1], parliament: null, seen: 0 }]))
+const HELLO = Buffer.concat(encodeRequests([{ type: 'hello', versions: [5, 5], parliament: null, seen: 0 }]))
 
 /** A citizen that reads none of its replies. */
 class SlowCitizen implements Connection {

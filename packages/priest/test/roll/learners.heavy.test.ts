@@ -88,29 +88,32 @@ test('priests that begin with a snapshot take over, are killed during the change
   expect((await island.done(citizen.get('colour'))).value).toBe('blue')
 })
 
-test('a removed priest shows older citizens only states that they know, and closes their connections once', async () => {
+test('a removed priest keeps its citizens, and shows only the documented states', async () => {
   const island = await RollIsland.of(['alpha', 'beta'])
   await island.start(['gamma'])
-  const greeted = (name: string, version: number) => {
-    const citizen = island.citizen(name)
-    citizen.say({ type: 'hello', versions: [1, version], parliament: null, seen: 0 })
-    return citizen
-  }
-  const [first, second, present] = [greeted('beta', 1), greeted('beta', 2), greeted('beta', 3)]
+  const citizen = island.citizen('beta')
+  citizen.say({ type: 'hello', versions: [5, 5], parliament: null, seen: 0 })
   const change = watched(island.client('alpha').changeRoll({ add: ['gamma'], remove: ['beta'] }))
   const states = new Set<string>()
   await island.until(() => {
     for (const name of ['beta', 'gamma']) states.add(island.host(name).status.state)
     return change.hasEnded() && island.core('beta').isRemoved
   })
-  const again = greeted('beta', 2)
-  await island.done(island.client('alpha').changeRoll({ remove: ['gamma'] }))
-  expect([first, second, present, again].map(({ closed }) => closed?.code)).toEqual([
-    CLOSE.GOING,
-    CLOSE.GOING,
-    undefined,
-    undefined,
-  ])
+  expect(citizen.closed).toBeNull()
   expect(['legislator', 'learner', 'catching up', 'readmitted']).toEqual(expect.arrayContaining([...states]))
   expect(states).toContain('learner')
 })
+
+test.each([
+  [[1, 4], 'client'],
+  [[6, 7], 'priest'],
+] satisfies [[number, number], string][])(
+  'a citizen of versions %j is told to upgrade the %s',
+  async (versions, older) => {
+    const island = await RollIsland.of(['alpha'])
+    const citizen = island.citizen('alpha')
+    citizen.say({ type: 'hello', versions, parliament: null, seen: 0 })
+    await island.until(() => citizen.closed !== null)
+    expect(citizen.closed).toEqual({ code: CLOSE.VERSION, reason: expect.stringContaining(`upgrade the ${older}`) })
+  },
+)

@@ -67,7 +67,7 @@ const ATTACKS: readonly Attack[] = [
     door: 'citizen',
     frames: asked,
     next: () => asked.next(),
-    hello: () => joined(encodeRequests([{ type: 'hello', versions: [1, 1], parliament: null, seen: 0 }])),
+    hello: () => joined(encodeRequests([{ type: 'hello', versions: [5, 5], parliament: null, seen: 0 }])),
   },
   {
     door: 'peer',

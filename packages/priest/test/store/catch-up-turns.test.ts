@@ -4,7 +4,7 @@ import { CatchUp } from '../../src/store/catch-up.js'
 import type { Watch, Watcher } from '../../src/store/watch-kinds.js'
 
 const LAST = 1_000
-const citizen = (): Watcher => ({ push: () => {}, unreadBytes: 0, version: 4 })
+const citizen = (): Watcher => ({ push: () => {}, unreadBytes: 0 })
 
 /** A state takes 1 ms, and a stretch of the history has one decree. */
 function setUp() {

@@ -1,5 +1,4 @@
 import { withoutControls } from '@paxon/law'
-import type { PriestStatus } from '../citizen-messages.js'
 import { LEASES_NAMED_MAX } from '../limits.js'
 import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.js'
 
@@ -13,7 +12,7 @@ export interface ListedClient extends ClientRow {
 /** A priest that did not report its clients. */
 export interface UntoldClients {
   readonly priest: string
-  readonly why: 'no answer' | 'too old' | 'forbidden'
+  readonly why: 'no answer'
   /** A sentence that names the priest. */
   readonly message: string
 }
@@ -30,22 +29,15 @@ export interface ClientList {
 
 export type ClientsAnswer = (PriestClients & { readonly priest: string }) | UntoldClients
 
-const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], string>> = {
-  'no answer': 'did not answer',
-  'too old': 'is too old to say who its clients are',
-  forbidden: 'is so old that it tells its clients only to the main secret',
-}
-
-export const untoldClients = (priest: string, why: UntoldClients['why']): UntoldClients => ({
+export const untoldClients = (priest: string): UntoldClients => ({
   priest,
-  why,
-  message: `${priest} ${UNTOLD_TEXTS[why]}`,
+  why: 'no answer',
+  message: `${priest} did not answer`,
 })
 
 /** @param told the client report in the body of the priest's status; undefined if there was none */
-export function clientsAnswerOf(priest: string, { entry }: PriestStatus, told?: PriestClients): ClientsAnswer {
-  return told ? { priest, ...told } : untoldClients(priest, entry === undefined ? 'too old' : 'forbidden')
-}
+export const clientsAnswerOf = (priest: string, told?: PriestClients): ClientsAnswer =>
+  told ? { priest, ...told } : untoldClients(priest)
 
 /** Merges the priests' reports into one row per program, and keeps the `most` busiest. */
 export function clientListOf(answers: readonly ClientsAnswer[], most = Number.POSITIVE_INFINITY): ClientList {
@@ -114,12 +106,11 @@ export const NO_COUNTS = {
 }
 
 /**
- * Adds two sets of counts. A count that an older priest omitted is undefined in the sum too.
+ * Adds two sets of counts.
  * @param factor multiplies `b`; -1 gives the difference
  */
 export function sumOfCounts<Counts extends ClientCounts>(a: Counts, b: Counts, factor = 1): Counts {
-  const sum = (one?: number, other?: number) =>
-    one === undefined || other === undefined ? undefined : one + factor * other
+  const sum = (one: number, other: number) => one + factor * other
   return {
     ...a,
     reads: sum(a.reads, b.reads),

@@ -45,11 +45,11 @@ export interface ClientCounts {
   readonly writtenBytes: number
   /** The bytes of answers and events sent to the client. */
   readonly sentBytes: number
-  /** The writes that were not refused, and their bytes. Priests up to 0.9 omit these and `limited`. */
-  readonly passed?: number | undefined
-  readonly passedBytes?: number | undefined
+  /** The writes that were not refused, and their bytes. */
+  readonly passed: number
+  readonly passedBytes: number
   /** How often the account's rate limit refused or delayed a write. */
-  readonly limited?: number | undefined
+  readonly limited: number
 }
 
 /** A client, as one priest knows it. */
@@ -83,11 +83,11 @@ export interface PriestClients {
   readonly recentMs: number
   /** How many further clients were omitted. */
   readonly leftOut: number
-  /** The entry names in the priest's rights file. Priests up to 0.8 omit them. */
+  /** The entry names in the priest's rights file. */
   readonly entries?: readonly string[] | undefined
   /**
    * Who still uses superseded account secrets. Sent if the caller has the main (all-rights) secret and its request sets
-   * `only`. Priests up to 0.9 omit it.
+   * `only`.
    */
   readonly rotations?: Rotations | undefined
   /** Sent on request to a caller with the main secret. */
@@ -157,9 +157,9 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     connects: count,
     writtenBytes: count,
     sentBytes: count,
-    passed: count.optional(),
-    passedBytes: count.optional(),
-    limited: count.optional(),
+    passed: count,
+    passedBytes: count,
+    limited: count,
   })
   const who = { via: z.enum(['socket', 'http']), name: text, host: text, pid: count.nullable() }
   const row = z.object({

@@ -94,8 +94,8 @@ export function lostProblem(lost: readonly Told[]): Problem {
 }
 
 /**
- * Reports priests that the charter lists as founders, but that are not on the roll. Priests before 0.7 are skipped:
- * they do not say whether that is intended (`--no-seat`).
+ * Reports priests that the charter lists as founders, but that are not on the roll. A priest with `--no-seat` is
+ * skipped.
  */
 export const founderProblems = (founders: readonly string[], all: readonly Sighting[]): Problem[] =>
   all

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, LIVE_LEVEL } from '@paxon/law'
+import { LIVE_LEVEL } from '@paxon/law'
 import { isChangeWaiting, type RollState } from '../roll-state.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 
@@ -41,7 +41,7 @@ export function standingOf({ name }: Pick<Sighting, 'name'>, all: readonly Sight
  */
 export function holdTexts(all: readonly Sighting[]): string[] {
   const lines = all.filter((one) => one.pid !== null)
-  const level = Math.max(...lines.map((line) => line.level ?? FIRST_LEVEL))
+  const level = Math.max(...lines.map((line) => line.level ?? LIVE_LEVEL))
   const namesOf = (some: readonly Told[]) => some.map(({ name }) => name).join(', ')
   const late = lines.filter(({ holdLevel }) => (holdLevel ?? level) < level)
   const holding = lines.filter(

@@ -27,7 +27,7 @@ export type Sighting = Told | Untold
 export const toldIn = (all: readonly Sighting[]): Told[] =>
   all.filter((one) => one.pid !== null).sort((a, b) => b.applied - a.applied)
 
-/** Returns one sighting per voting member. Older releases report no roll, in which case every known priest counts. */
+/** Returns one sighting per voting member. While no priest reports the roll, every known priest counts. */
 export function seatedIn(all: readonly Sighting[]): readonly Sighting[] {
   const told = toldIn(all)
   const seats = told.find((one) => one.seats !== undefined)?.seats

@@ -208,7 +208,7 @@ export function secretTexts(all: readonly Sighting[]): string[] {
   const told = all.filter((one) => one.pid !== null)
   const clients = told.reduce((sum, { oldSecretClients = 0 }) => sum + oldSecretClients, 0)
   const have = clients === 1 ? '1 connected client has' : `${clients} connected clients have`
-  // Without the file `accepted-old`, and up to 0.9, a priest does not know which of its secrets is the old one.
+  // Without the file `accepted-old`, a priest does not know which of its secrets is the old one.
   const unsure = told.filter(
     (one) => one.oldSecretClients === undefined && one.onOtherSecrets && one.entry === undefined,
   )

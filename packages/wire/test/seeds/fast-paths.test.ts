@@ -10,7 +10,6 @@ import {
   encodePeerFrame,
   encodeReplies,
   encodeRequests,
-  INQUIRIES_VERSION,
   utf8,
 } from '../../src/index.js'
 
@@ -228,26 +227,25 @@ describe('heads with columns', () => {
       fc.array(one, { minLength: 1, maxLength: 3 }).map((some) => some.flatMap((each) => [each, each]))
     fc.assert(
       fc.property(twice(request), twice(reply), (requests, replies) => {
-        const [asked, answered] = [joined(encodeRequests(requests, INQUIRIES_VERSION)), joined(encodeReplies(replies))]
+        const [asked, answered] = [joined(encodeRequests(requests)), joined(encodeReplies(replies))]
         expect([decodeRequests(asked), decodeReplies(answered)]).toEqual([requests, replies])
         for (const head of [asked, answered].map(headIn)) expect(head).toBe(JSON.stringify(JSON.parse(head)))
       }),
     )
   })
 
-  test('inquiries share a head only if the priest knows that, and only their ids and questions differ', () => {
+  test('inquiries share a head only if just their ids and questions differ', () => {
     const first = { type: 'inquiry', id: 1, level: 'local', seen: 7, left: 9, body: BODY } as const
-    const types = (second: object, version = INQUIRIES_VERSION) => {
+    const types = (second: object) => {
       const requests = [first, { ...first, id: 2, ...second }]
-      const frame = joined(encodeRequests(requests, version))
+      const frame = joined(encodeRequests(requests))
       expect(decodeRequests(frame)).toEqual(requests)
       return JSON.parse(headIn(frame)).map(({ type }: { type: string }) => type)
     }
     expect(types({})).toEqual(['inquiries'])
-    expect(types({}, INQUIRIES_VERSION - 1)).toEqual(['inquiry', 'inquiry'])
     for (const other of [{ level: 'linearizable' }, { seen: 8 }, { hasSeen: true }, { left: 10 }])
       expect(types(other)).toEqual(['inquiries', 'inquiries'])
-    for (const page of [{ keep: true }, { copy: { decree: 7, by: 'alpha' } }])
+    for (const page of [{ keep: true }, { client: 3 }, { vouch: [1, 'alpha'] }, { copy: { decree: 7, by: 'alpha' } }])
       expect(types(page)).toEqual(['inquiries', 'inquiry'])
   })
 })

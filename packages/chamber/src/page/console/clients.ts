@@ -6,7 +6,6 @@ import {
   type ListedClient,
   runbookAt,
   sizeText,
-  type UntoldClients,
 } from '@paxon/wire'
 import { flooderOf, idOf, type RatedClient } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
@@ -38,19 +37,11 @@ function shown({ clients: { answer, failure } }: UseReading, contents: (list: Ra
   return [...untoldNotes(answer), ...(isUntold ? [] : contents(answer))]
 }
 
-const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], (priests: string) => string>> = {
-  forbidden: (priests) => `The clients of ${priests} are not known: release 0.8 shows them only to the main secret.`,
-  'too old': (priests) => `The clients of ${priests} are not known: only priests from release 0.8 on can list them.`,
-  'no answer': (priests) => `The clients of ${priests} are not known, because no answer has come.`,
-}
-
-/** Explains which priests did not report their clients, and why. */
+/** Names the priests that did not report their clients. */
 export function untoldNotes({ untold }: ClientList): Child[] {
-  const texts = Object.entries(UNTOLD_TEXTS).flatMap(([why, textOf]) => {
-    const priests = untold.filter((one) => one.why === why).map(({ priest }) => priest)
-    return priests.length === 0 ? [] : textOf(priests.join(', '))
-  })
-  return texts.length === 0 ? [] : [html('p', { class: 'untold', 'data-name': 'untold' }, texts.join(' '))]
+  const priests = untold.map(({ priest }) => priest).join(', ')
+  const text = `The clients of ${priests} are not known, because no answer has come.`
+  return untold.length === 0 ? [] : [html('p', { class: 'untold', 'data-name': 'untold' }, text)]
 }
 
 /** Links to this client in the Clients tab. */

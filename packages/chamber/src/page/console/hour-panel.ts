@@ -2,7 +2,7 @@ import { SAMPLE_MS, SAMPLED_MS, sizeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
 import type { Marks, Span } from '../../live/hour-marks.js'
-import { type HourReading, whyUnasked } from '../../live/hour-reading.js'
+import type { HourReading } from '../../live/hour-reading.js'
 import type { LivePriest } from '../../live/live-scene.js'
 import { clockText, countText } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
@@ -103,7 +103,7 @@ export class HourPanel {
     this.body.hidden = this.span.hidden = isEmpty
     if (!isEmpty) this.redraw(told, priests)
     const lacks = isEmpty || this.shown === null ? [] : lacksIn(this.shown, priests)
-    patch(this.notes, ...[...notesOn(priests, told), ...lacks].map((text) => remark(text)))
+    patch(this.notes, ...[...notesOn(told), ...lacks].map((text) => remark(text)))
   }
 
   /** Redraws the charts only if their inputs changed, since `draw` runs several times per second. */
@@ -209,13 +209,9 @@ function eventsIn({ elections, vacancies, terms, absences }: Marks, step: Span):
   return events.flatMap((event) => (event ? `${asSentence(event)}.` : [])).join(' ')
 }
 
-/** Explains why the charts are missing, or omit a priest. */
-function notesOn(priests: readonly LivePriest[], told: HourReading['told']): string[] {
-  const named = (why: ReturnType<typeof whyUnasked>) =>
-    priests.flatMap((priest) => (whyUnasked(priest) === why ? priest.name : [])).join(', ')
+/** Explains why the charts are missing. */
+function notesOn(told: HourReading['told']): string[] {
   if (told === null) return ['The priests are being asked…']
-  if (named('too old') !== '')
-    return [`Priests keep samples from release 0.9 on. These are older: ${named('too old')}.`]
   return told.lives.length === 0 ? ['No priest has told its samples yet.'] : []
 }
 
@@ -228,7 +224,7 @@ function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
   const lacking = priests.filter((priest) => {
     const reads = hour.priests.get(priest.name)?.reads
     // Tolerate one missing step, since priests that started together can differ by one.
-    return whyUnasked(priest) !== 'too old' && known.filter((step) => (reads?.[step] ?? null) === null).length > 1
+    return known.filter((step) => (reads?.[step] ?? null) === null).length > 1
   })
   const names = lacking.map(({ name }) => name).join(', ')
   const why = 'A priest has them only since its last start, also for the reads and refusals of its clients.'

@@ -99,7 +99,7 @@ export abstract class ListView<T, P> {
     if (answer === null && failure === null) return
     const next = answer === null ? null : this.nextOf(answer)
     const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
-    // Access was refused. Priests up to 0.8 do not report which prefixes the user may read, so the user must type one.
+    // Access was refused, and the team's rights are unknown, so the user must type one.
     if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
     patch(
       this.list,

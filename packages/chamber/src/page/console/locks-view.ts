@@ -75,9 +75,7 @@ export class LocksView extends ListView<LockPage, number> {
     this.leases = leasesOf(locks.map(shown))
     void this.keepers.refresh(`${Math.floor(systemClock.now() / CLIENTS_MS)}`)
     const { leases: asked = [], list = null } = this.keepers.answer ?? {}
-    const isForbidden = list?.untold.some(({ why }) => why === 'forbidden')
     const keeperOf = ({ lease, client }: { lease: number; client: ClientIdentity | null }): Child[] => {
-      if (isForbidden) return []
       return [
         html(
           'p',

@@ -164,10 +164,8 @@ class LivePage {
   private showView(): void {
     const place = placeNow()
     const views = this.facts.isRelayed ? OPERATORS_VIEWS : LEARNERS_VIEWS
-    // Links from earlier releases use `roll`, which maps to the Priests tab.
-    const wanted = place.view === 'roll' ? 'machines' : place.view
     const [first = ''] = Object.keys(views)
-    const view = this.follower !== null && Object.hasOwn(views, wanted) ? wanted : first
+    const view = this.follower !== null && Object.hasOwn(views, place.view) ? place.view : first
     this.view = view
     for (const id of Object.keys(LISTS)) byId(id).hidden = id !== view
     // The `overview` and `picture` views share one element.

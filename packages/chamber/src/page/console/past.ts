@@ -21,8 +21,7 @@ import { showUndo } from './undo.js'
 
 // The dialogs for key history, folder history and deleted keys.
 
-const OUT_OF_REACH =
-  'The value before this is out of reach: no priest has the state of that time, or they run a release before 0.8. Look into a backup.'
+const OUT_OF_REACH = 'The value before this is out of reach: no priest has the state of that time. Look into a backup.'
 const PERMANENT = 'The key comes back as a permanent one, without any lease or time to live that it had.'
 const ENDINGS: Readonly<Record<string, string>> = { ttl: 'its time to live ended', leaseEnd: 'its lease ended' }
 

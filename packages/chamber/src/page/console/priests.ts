@@ -65,7 +65,7 @@ export function showMachines(follower: Follower): void {
       html('span', { class: `sign ${tone}` }, state),
     ]
     if (status === null || silence !== null) return { id: name, cells: [...known, ...FIGURES.map(() => '')] }
-    const { release = 'before 0.7', certificateEndsAt: end, historySince, historyFrom } = status
+    const { release = '–', certificateEndsAt: end, historySince, historyFrom } = status
     const size = (bytes: number | undefined) => (bytes === undefined ? '–' : sizeText(bytes))
     const cells = [
       ...known,

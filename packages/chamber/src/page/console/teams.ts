@@ -14,14 +14,10 @@ export const RATES = ['reads/s', 'writes/s', 'refused/s', 'written/s']
 
 export const rateCells = (rates: ClientCounts): Child[] => [
   html('span', { title: `${sizeText(rates.sentBytes)} a second` }, countText(rates.reads)),
-  passedText(countText, rates.passed, rates.writes),
+  countText(rates.passed),
   html('span', { class: rates.refusals > 0 ? 'bad' : null }, countText(rates.refusals)),
-  passedText(sizeText, rates.passedBytes, rates.writtenBytes),
+  sizeText(rates.passedBytes),
 ]
-
-/** Priests up to 0.9 count only attempted writes, which are shown as an upper bound. */
-const passedText = (text: (count: number) => string, passed: number | undefined, tried: number): string =>
-  `${passed === undefined && tried > 0 ? '≤ ' : ''}${text(passed ?? tried)}`
 
 export const warning = (text: string): HTMLElement => html('b', { class: 'sign warn' }, text)
 
@@ -38,15 +34,15 @@ export function quotaBar(quota: Quota): HTMLElement {
 
 function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
   const limits = [
-    ['Writes a second', countText, rates.passed, rates.writes, account.rate],
-    ['Bytes a second', sizeText, rates.passedBytes, rates.writtenBytes, account.bandwidth],
+    ['Writes a second', countText, rates.passed, account.rate],
+    ['Bytes a second', sizeText, rates.passedBytes, account.bandwidth],
   ] as const
-  return limits.flatMap(([name, text, passed, tried, limit]) => {
+  return limits.flatMap(([name, text, passed, limit]) => {
     if (limit === null) return []
-    const share = (passed ?? tried) / limit
+    const share = passed / limit
     return bar(
       name,
-      `${passedText(text, passed, tried)} (the limit is ${text(limit)})`,
+      `${text(passed)} (the limit is ${text(limit)})`,
       share,
       isSlowed && 100 * share >= STORE_WARN_PERCENT,
     )

@@ -8,7 +8,7 @@ import type { LocalCharter } from './local-charter.js'
 export interface Compared {
   readonly name: string
   readonly url: string | null
-  readonly state: 'same' | 'differs' | 'no answer' | 'too old'
+  readonly state: 'same' | 'differs' | 'no answer'
   readonly reasons: readonly string[]
 }
 
@@ -43,7 +43,7 @@ function compare(name: string, visit: Visit | undefined, local: LocalCharter): [
   if (failed !== undefined) return ['no answer', silenceOf(url, failed)]
   if (answers.every(isRefused)) return ['differs', 'it accepts no secret of this charter']
   if (status?.name !== name) return ['no answer', `another priest answers at ${url}`]
-  if (loaded === null) return ['too old', `it runs ${status.release ?? 'an early release'}, so upgrade it first`]
+  if (loaded === null) return ['no answer', 'it does not report its charter to this secret']
 
   const [toMain, ...toOthers] = answers.map((answer) => !isRefused(answer))
   const refused = [...local.accepted].filter(([, secret]) => toOthers[local.otherSecrets.indexOf(secret)] === false)
@@ -81,8 +81,8 @@ function compare(name: string, visit: Visit | undefined, local: LocalCharter): [
 const isRefused = (answer: PriestAnswer): boolean =>
   answer.secretError !== null || statusIn(answer)?.entry !== undefined
 
-function silenceOf(url: string, { isAbsent, tlsError, failure, reply }: PriestAnswer): string {
+function silenceOf(url: string, { isAbsent, handshakeError, failure, reply }: PriestAnswer): string {
   if (isAbsent) return 'it was made absent'
   if (reply?.type === 'error') return reply.message
-  return tlsError ?? slowLookupText(url) ?? failure?.message ?? `${url} is silent`
+  return handshakeError ?? slowLookupText(url) ?? failure?.message ?? `${url} is silent`
 }

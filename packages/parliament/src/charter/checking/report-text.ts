@@ -10,7 +10,6 @@ const STATES: Readonly<Record<Compared['state'], string>> = {
   same: 'has this charter',
   differs: 'lacks this charter',
   'no answer': 'does not answer',
-  'too old': 'is too old to tell',
 }
 
 const SECRET: Readonly<Record<SecretStage, string>> = {
