@@ -146,7 +146,8 @@ export class Cluster {
     this.priests = /** @type {Priest[]} */ (line.priests)
     // On folders without an island.json, a majority may answer before the last priest has a port. One that has stopped
     // for good never gets one.
-    if (this.priests.some(({ url }) => url === null)) await this.comesTo(...this.names).catch(() => {})
+    if (this.priests.some(({ name, url }) => url === null && !this.lagging.includes(name)))
+      await this.comesTo(...this.names).catch(() => {})
     return line
   }
 

@@ -35,6 +35,7 @@ const line = (name: string, more: Partial<Told> = {}): Told => ({
   ballot: [1, 'beta'],
   passed: 10,
   applied: 10,
+  level: 9,
   law: LAW,
   lag: 0,
   seats: NAMES.map((name) => ({ name, present: true })),

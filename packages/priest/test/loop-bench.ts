@@ -128,7 +128,7 @@ export class Bench {
         bufferedBytes: () => this.bufferedBytes,
         transitOf: () => ({ ...NOTHING_IN_TRANSIT, oldestSentAt: this.oldestSentAt }),
       },
-      law: new LawExecutor(new KeyValueLaw()),
+      law: Object.assign(new LawExecutor(new KeyValueLaw()), { roll: null }),
       clock,
       chance: () => 0.5,
       endOfTurn: (call) => this.turns.push(call),
@@ -191,9 +191,14 @@ export class Bench {
     this.turn()
     this.sync()
     this.turn()
-    this.nowMs += 30
-    this.fire()
+    this.sleep()
     this.turn()
+  }
+
+  /** Time passes until the next timer, which an idle loop sets further ahead than a tick. */
+  sleep(): void {
+    this.nowMs = Math.min(...this.timers.map(({ due }) => due))
+    this.fire()
   }
 
   hear(message: Message): void {

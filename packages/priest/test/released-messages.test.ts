@@ -13,7 +13,7 @@ test('the question for a confirmation and its answer keep the bytes of feature l
   const confirmations = new Confirmations({
     me: birthOf('a'.repeat(16)),
     executor,
-    keeper: { verdict: verdictOn(NO_TROUBLE), level: 6 },
+    keeper: { verdict: verdictOn(NO_TROUBLE) },
     past: {
       boundTo: 0,
       digestAt: (number) => ({ number, decrees: 'd'.repeat(16) as DigestText, answers: 'e'.repeat(16) as DigestText }),

@@ -156,7 +156,7 @@ test('a vote that changes nothing waits for the next write, at the latest for a 
   bench.hear(vote)
   bench.turn()
   expect(bench.bookLines()).toEqual([])
-  bench.tick()
+  bench.sleep()
   expect(bench.bookLines()).toMatchObject([{ type: 'Voted', numbers: [1, 1] }])
 })
 

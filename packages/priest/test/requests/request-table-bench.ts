@@ -57,7 +57,7 @@ export class TestRequester implements Requester {
 export class Bench {
   readonly clock = new ManualClock()
   private readonly law = new KeyValueLaw()
-  readonly executor = new LawExecutor(this.law)
+  readonly executor = new LawExecutor(this.law, { seats: [], alpha: 1, level: LATEST_LEVEL })
   readonly keeper = new GoodLaw(this.executor)
   readonly copies = new KeptCopies(this.law, this.clock, () => Number.POSITIVE_INFINITY)
   readonly core = {
@@ -104,7 +104,6 @@ export class Bench {
         throw new Error('this bench has no roll')
       },
       store: {
-        inFormOfLevel: (body) => body,
         levelOf: (type, body) => (type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)),
         effectOf: ({ body }) =>
           isRenewal(body) ? { bytes: 0, refusal: null, isPossible: () => true, carryOut: () => true } : null,
