@@ -11,10 +11,11 @@ type Parts = { readonly messenger: Messenger; readonly godClient: GodClient } | 
 
 /**
  * Returns the priests' addresses for citizens. Other priests that were removed from the roll are omitted, since they
- * may stop at any time.
+ * may stop at any time. A starting priest names nobody until it can name its parliament too.
  */
 export function citizensUrls(me: Name, parts: Parts, member: Member | null): Map<Name, string> {
-  const urls = parts?.godClient.addresses.citizensUrls ?? new Map<Name, string>()
+  if (parts === null || parts.godClient.founding !== parts.godClient.writtenFounding) return new Map()
+  const urls = parts.godClient.addresses.citizensUrls
   for (const { name } of member?.lawKeeper.roll.former ?? []) if (name !== me) urls.delete(name)
   return urls
 }

@@ -409,7 +409,7 @@ function drawReleases(of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.release)
   if (!chance.happens(SHARE)) return {}
   const olderReleaseShare = chance.between(0.2, 0.9)
-  return chance.happens(0.5)
+  return chance.happens(0.75)
     ? { olderReleaseShare, foundingLevel: chance.integer(FIRST_LEVEL, LIVE_LEVEL - 1) }
     : { olderReleaseShare }
 }
