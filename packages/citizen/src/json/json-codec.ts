@@ -1,6 +1,8 @@
 import { exactJson, InexactJson, pathText } from '@paxon/law'
 import { badRequest, isThenable, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { type Path, partsOf } from './draft.js'
 import { fingerprint } from './fingerprint.js'
+import { guardRounded, roundedIn } from './large-integers.js'
 
 /** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -18,8 +20,8 @@ interface Issue {
 }
 
 /**
- * Thrown when a stored value, or one being written, is not JSON or does not match its schema. The code is
- * `BAD_REQUEST`.
+ * Thrown when a stored value, or one being written, is not JSON or does not match its schema, or when a stored integer
+ * would be rounded. The code is `BAD_REQUEST`.
  */
 export class InvalidValue extends ParliamentError {
   /** The whole key, with its prefix. */
@@ -83,7 +85,7 @@ export class JsonCodec<Output> {
    * 5000 could also mean 5000 seconds.
    */
   async matches(key: string, stored: string, expected: string): Promise<boolean> {
-    if (isSameJson(stored, expected)) return true
+    if (roundedIn(stored).size === 0 && isSameJson(stored, expected)) return true
     const wanted = fingerprint(JSON.parse(expected))
     const readsSo = async (text: string) => fingerprint((await this.decode(key, text)).value) === wanted
     return (await readsSo(stored)) && (await readsSo(expected).catch(() => true))
@@ -92,14 +94,24 @@ export class JsonCodec<Output> {
   decode(key: string, text: string, what = 'The stored value of'): Soon<Decoded<Output>> {
     const invalid = (why: string, path: readonly PropertyKey[], cause: unknown) =>
       new InvalidValue(`${what} ${quoted(key)} ${why}`, key, path, cause)
+    const roundedAt = (path: Path) => {
+      const where = path.length > 0 ? ` at ${pathText(path)}` : ''
+      const why = `has an integer above 2^53${where}, which would be rounded: store it as a string.`
+      return invalid(why, path, new RangeError('The integer is too large for a number.'))
+    }
     const judge = (verdict: Verdict<Output>): Decoded<Output> => {
-      if (!verdict.issues) return { text, value: verdict.value }
+      if (!verdict.issues) {
+        // Read the whole output, which throws at any guard that the schema has passed on unread.
+        if (isGuarded) partsOf(verdict.value)
+        return { text, value: verdict.value }
+      }
       const [issue] = verdict.issues
       const path = Array.from(issue?.path ?? [], (step) => (typeof step === 'object' ? step.key : step))
       const where = path.length > 0 ? ` at ${pathText(path)}` : ''
       throw invalid(`does not fit its schema${where}: ${issue?.message.slice(0, 200)}`, path, verdict.issues)
     }
     const threw = (error: unknown): never => {
+      if (isGuarded && error instanceof InvalidValue) throw error
       throw invalid(`makes its schema throw: ${error instanceof Error ? error.message : nameValue(error)}`, [], error)
     }
     let value: unknown
@@ -110,6 +122,7 @@ export class JsonCodec<Output> {
       // Drop the error of `JSON.parse`: it quotes the value, which may be a password.
       throw invalid('is not JSON: write it again, or delete it.', [], new SyntaxError('The value is not valid JSON.'))
     }
+    const isGuarded = guardRounded(text, value, roundedAt)
     try {
       verdict = this.#schema === undefined ? { value: value as Output } : validate(this.#schema, value)
     } catch (error) {

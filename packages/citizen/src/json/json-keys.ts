@@ -55,8 +55,8 @@ import { TypedUpdate } from './typed-update.js'
 /** Options of `json`. */
 export interface JsonOptions {
   /**
-   * Called for each invalid stored value that a list, watch or mirror skips. Without it, Node warns with
-   * `PAXON_INVALID_VALUE`, up to ten times a minute.
+   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list or
+   * page throws, and a watch or mirror warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
    */
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
@@ -92,7 +92,7 @@ export class JsonKeys<Input, Output = Input> {
 
   /**
    * Reads a value. Use `version` to distinguish a stored `null` from a missing key.
-   * @throws InvalidValue if the stored value does not match the schema
+   * @throws InvalidValue if the stored value does not match the schema, or has an integer that would be rounded
    */
   async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
     const whole = this.#whole(key)
@@ -256,19 +256,22 @@ export class JsonKeys<Input, Output = Input> {
     }
   }
 
-  /** Iterates over the keys, by default all. Invalid values are skipped, but count toward `limit`. */
+  /**
+   * Iterates over the keys, by default all.
+   * @throws InvalidValue in the loop, at an invalid value. With `onInvalid` it is skipped, but counts toward `limit`.
+   */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
     return this.#entries(yieldingItems(this.#parts.clock, list(this.#lists, this.#range(what), options)))
   }
 
-  /** Reads one page of what `list` yields. */
+  /** Reads one page of what `list` yields. @throws InvalidValue as `list` */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>>
   async page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>> {
     const read = await page(this.#lists, this.#range(what), options)
-    return { ...read, entries: await this.#reader.entries(read.entries) }
+    return { ...read, entries: await this.#reader.listed(read.entries) }
   }
 
   /** Watches the keys, by default all. Invalid values are skipped. */
@@ -325,7 +328,7 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   async *#entries(plain: AsyncIterable<Entry>): AsyncGenerator<Entry<Output>, undefined> {
-    for await (const entry of plain) yield* await this.#reader.entries([entry])
+    for await (const entry of plain) yield* await this.#reader.listed([entry])
   }
 
   async #typed<S extends Stored>(key: string, stored: S, budget?: TimeBudget) {

@@ -13,23 +13,34 @@ export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
 /** Limits the warnings about invalid values, so that a prefix full of unrelated data does not flood the log. */
 const WARNINGS_A_MINUTE = 10
 
-/** Decodes the entries of lists, watches and mirrors. Invalid values are reported and skipped. */
+/** Decodes the entries of lists, watches and mirrors. */
 export class TypedReader<Value> {
   readonly #prefix: string
   readonly #codec: JsonCodec<Value>
   readonly #clock: Clock
   readonly #onInvalid: (error: InvalidValue) => unknown
+  readonly #hasListener: boolean
   #warnings = { minute: -1, count: 0 }
 
   constructor(prefix: string, codec: JsonCodec<Value>, clock: Clock, onInvalid?: (error: InvalidValue) => unknown) {
     this.#prefix = prefix
     this.#codec = codec
     this.#clock = clock
+    this.#hasListener = onInvalid !== undefined
     this.#onInvalid = onInvalid ?? (({ message }) => this.#warn(message))
   }
 
-  /** Decodes entries and strips the key prefix. Invalid values are skipped. */
-  async entries(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
+  /**
+   * Decodes the entries of a list. A list that ends normally is taken for complete, so it skips an invalid value only
+   * if the program has asked for that with `onInvalid`.
+   * @throws InvalidValue
+   */
+  listed(entries: readonly Entry[]): Promise<Entry<Value>[]> {
+    return this.#entries(entries, this.#hasListener ? this.#read : async (key, text) => this.#codec.decode(key, text))
+  }
+
+  /** Decodes entries and strips the key prefix. By default, invalid values are reported and skipped. */
+  async #entries(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
     const all = entries.map(async (entry) => {
       const decoded = entry.value === undefined ? undefined : await read(entry.key, entry.value)
       const typed = { ...entry, key: entry.key.slice(this.#prefix.length), ...(decoded && { value: decoded.value }) }
@@ -40,10 +51,10 @@ export class TypedReader<Value> {
 
   async event(event: WatchEvent, read = this.#read): Promise<JsonEvent<Value>> {
     if (event.kind === 'seen') return event
-    if (event.kind === 'state') return { ...event, entries: await this.entries(event.entries, read) }
+    if (event.kind === 'state') return { ...event, entries: await this.#entries(event.entries, read) }
     const changes = event.changes.map(async ({ key, value, version }): Promise<JsonChange<Value>[]> => {
       if (value === null) return [{ key: key.slice(this.#prefix.length), value, version, deleted: true }]
-      return (await this.entries([{ key, value, version }], read)).map((entry) => ({ ...entry, deleted: false }))
+      return (await this.#entries([{ key, value, version }], read)).map((entry) => ({ ...entry, deleted: false }))
     })
     return { ...event, changes: (await Promise.all(changes)).flat() }
   }

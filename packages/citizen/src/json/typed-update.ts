@@ -4,6 +4,7 @@ import { quoted } from '@paxon/wire'
 import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.js'
 import { agrees, fingerprint, isFields } from './fingerprint.js'
 import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.js'
+import { roundedIn } from './large-integers.js'
 import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
 
 /** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
@@ -46,9 +47,8 @@ export class TypedUpdate<Output> {
     const merged = await this.#merge(result)
     const rounded = roundedIn(this.#text)
     if (rounded.size === 0) return merged
-    // `JSON.parse` rounded some large stored integers, so writing them back would corrupt them. Refuse that, except for
-    // numbers that the function returned itself.
-    for (const { value } of partsOf(result)) rounded.delete(value)
+    // The schema has hidden some large stored integers. `JSON.parse` rounded them, so writing them back would corrupt
+    // them.
     for (const { value, path } of partsOf(JSON.parse(merged.text)))
       if (rounded.has(value))
         throw this.#refusal(path, 'is an integer above 2^53 that would be rounded. Store it as a string.')
@@ -179,13 +179,6 @@ function without(json: unknown, shapes: ReadonlySet<string>, shape = ''): unknow
   if (!isFields(json)) return json
   const kept = Object.entries(json).filter(([name]) => !shapes.has(shapeBelow(shape, name)))
   return Object.fromEntries(kept.map(([name, field]) => [name, without(field, shapes, shapeBelow(shape, name))]))
-}
-
-/** Returns the parsed values of the integers in `json` that `JSON.parse` rounds. */
-function roundedIn(json: string): Set<unknown> {
-  if (!/\d{16}/.test(json)) return new Set()
-  const tokens = json.replace(/\\./g, '').match(/"[^"]*"|[-+.\deE]+/g) ?? []
-  return new Set(tokens.filter((token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token).map(Number))
 }
 
 function isJson(value: unknown): boolean {

@@ -127,7 +127,67 @@ test(
   }),
 )
 
+describe('a stored integer that JSON.parse rounds', () => {
+  const TEXT = '{"paid":false,"of":{"id":1541815603606036481}}'
+  const refused = invalid('orders/a', 'of', 'id')
+  const of = <Id extends z.ZodType>(id: Id) => z.object({ paid: z.boolean(), of: z.object({ id }) })
+
+  test.each<[string, StandardSchema | undefined]>([
+    ['no schema', undefined],
+    ['a number', of(z.number())],
+    ['a conversion to a string', of(z.coerce.string())],
+    ['an asynchronous conversion', of(z.number().transform(async (id) => BigInt(id)))],
+    ['a part that is passed on', z.object({ paid: z.boolean(), of: z.unknown() })],
+    ['valibot', v.object({ of: v.object({ id: v.number() }) })],
+  ])('is refused with %s, and stays as it is', (_, schema) =>
+    onIsland(async (citizen) => {
+      const orders = citizen.json('orders/', schema)
+      await citizen.put('orders/a', TEXT)
+      await expect(orders.get('a')).rejects.toMatchObject(refused)
+      await expect(orders.update('a', (old) => old)).rejects.toMatchObject(refused)
+      await expect(orders.atomically((tx) => tx.get('a'))).rejects.toMatchObject(refused)
+      await expect(orders.page()).rejects.toMatchObject(refused)
+      const rounded = JSON.parse(TEXT)
+      await expect(orders.cas('a', { if: rounded, to: rounded })).rejects.toMatchObject(refused)
+      expect((await citizen.get('orders/a')).value).toBe(TEXT)
+    })(),
+  )
+
+  test(
+    'is refused as the whole value, and at any depth',
+    onIsland(async (citizen) => {
+      for (const depth of [0, 1, 300]) {
+        await citizen.put('n/a', `${'['.repeat(depth)}-9007199254740993${']'.repeat(depth)}`)
+        await expect(citizen.json('n/').get('a')).rejects.toBeInstanceOf(InvalidValue)
+      }
+    }),
+  )
+
+  test(
+    'is no obstacle to reading if the schema ignores it, and numbers that survive a round trip are none either',
+    onIsland(async (citizen) => {
+      await citizen.put('orders/a', TEXT)
+      const orders = citizen.json('orders/', z.object({ paid: z.boolean() }))
+      expect((await orders.get('a')).value).toEqual({ paid: false })
+      const value = [2 ** 53, 2 ** 60, 1 / 3, '1541815603606036481']
+      await citizen.json('n/').put('a', value)
+      expect((await citizen.json('n/').get('a')).value).toEqual(value)
+    }),
+  )
+})
+
 describe('a stored value that does not fit', () => {
+  test(
+    'fails a list and a page without onInvalid, unless they read no values',
+    onIsland(async (citizen) => {
+      const flags = citizen.json('flags/', Flag)
+      await citizen.putAll(Object.entries({ 'flags/a': '{"on":true}', 'flags/b': '{"on":1}' }))
+      await expect(all(flags.list())).rejects.toMatchObject(invalid('flags/b', 'on'))
+      await expect(flags.page()).rejects.toMatchObject(invalid('flags/b', 'on'))
+      expect(await all(flags.list({}, { values: false }))).toMatchObject([{ key: 'a' }, { key: 'b' }])
+    }),
+  )
+
   test(
     'rejects a get, and is reported and left out by a list and a watch',
     onIsland(async (citizen) => {
