@@ -9,6 +9,7 @@ import { checkAdapter } from '../adapter-checks.js'
 
 interface Counter {
   readonly value: number
+  readonly version: number | null
   readonly ttlMs?: number | undefined
   /** The hit count to report, if it differs from the stored `value`. */
   readonly hits?: number
@@ -64,10 +65,12 @@ export class PaxonStore {
 
   async increment(client: string): Promise<Hits> {
     const key = this.#keyOf(client)
-    const { value, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
-    // Reset the TTL if the counter was created with a longer window, or written without a TTL.
+    const { value, version, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
+    // Reset the TTL if the counter was created with a longer window, or written without a TTL. The condition keeps this
+    // from erasing a later hit, which then resets the TTL itself.
     if (ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS)
-      await this.#ifPresent(key, { put: key, value: String(value), ttlMs: this.#windowMs })
+      await this.#citizen
+        .cas(key, { ifVersion: version, to: String(value), ttlMs: this.#windowMs })
         // If the prefix is at its memory limit, adding a TTL is refused, so delete the counter instead.
         .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.resetKey(client) : Promise.reject(error)))
         .catch((error) => this.#warn('shorten a window', error))
@@ -102,8 +105,8 @@ export class PaxonStore {
     for (;;) {
       const counter = await this.#citizen.increment(key, { ttlMs, failFast: this.#failFast })
       if (counter.value > 0) return counter
-      const { ok } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
-      if (ok) return { value: 1, ttlMs }
+      const { ok, version } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
+      if (ok) return { value: 1, version, ttlMs }
     }
   }
 
@@ -114,11 +117,11 @@ export class PaxonStore {
    */
   async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
     if (error.code !== 'REFUSED_BY_LAW') throw error
-    const { value, ttlMs } = await this.#citizen.get(key)
+    const { value, version, ttlMs } = await this.#citizen.get(key)
     if (value === null || !/^[1-9]\d*$/.test(value)) throw error
     this.#warn('count a hit, and blocks its client', error)
     const hits = this.#limit === null ? Number.MAX_SAFE_INTEGER : Math.max(Number(value), this.#limit) + 1
-    return { value: Number(value), ttlMs, hits }
+    return { value: Number(value), version, ttlMs, hits }
   }
 
   #ifPresent<const Step extends TransactStep>(key: string, step: Step) {

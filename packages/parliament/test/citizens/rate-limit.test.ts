@@ -95,3 +95,18 @@ test(
     for (const windowMs of [367 * 86_400_000, 0, Number.NaN]) expect(() => store.init({ windowMs })).toThrow(/windowMs/)
   }),
 )
+
+test(
+  'no hit is lost while a window shrinks',
+  withStore(async (store, citizen, island) => {
+    await citizen.increment('rate/eve', { ttlMs: 3_600_000 })
+    island.delayMs = () => 5
+    const hits = Array.from({ length: 20 }, async (_, at) => {
+      await new Promise<void>((resolve) => island.clock.after(2 * at, resolve))
+      return (await store.increment('eve')).totalHits
+    })
+    expect(await Promise.all(hits)).toEqual(Array.from({ length: 20 }, (_, at) => at + 2))
+    const { value, ttlMs } = await citizen.get('rate/eve')
+    expect([value, Number(ttlMs) <= 61_000]).toEqual(['21', true])
+  }),
+)
