@@ -175,8 +175,15 @@ async function runUnder<T>(
     // The lock's signal has aborted. Work that has read its `signal` may have stopped halfway because of that, so do
     // not record it as done.
     if (knowsSignal && signal.aborted) throw lockLostError(held)
-    const write = (value: string) =>
-      writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
+    const write: NoteWriter = async (value, refused) => {
+      const conditions = refused === undefined ? [] : [{ key, version: reserved.decree }]
+      const step = { put: key, value, ttlMs: rememberMs }
+      if (await writeNote(parts, wish, held, reserved.decree, step, conditions)) return 'written'
+      const limits = vital({ deadlineMs: wish.limits.deadlineMs })
+      return refused !== undefined && (await noteOf(calls, { ...wish, limits })) === refused
+        ? 'kept before'
+        : 'lock lost'
+    }
     const isNoted = await note(name, result, write).catch((cause: ParliamentError) => {
       const message = `The work of ${quoted(name)} has run, but may not be noted as done: ${cause.message}`
       throw new ParliamentError(cause.code, message, 'unknown', { cause })
@@ -194,7 +201,8 @@ async function runUnder<T>(
  * It retries while the lock is held. It tries once more after the lock's signal aborts, since the parliament keeps the
  * lock a little longer. If the lease has expired, it tries to retake the lock and write then.
  * @param reservedIn the key's version when our work began. If it has changed, another caller has started the work.
- * @returns false if the lock was freed, or somebody else may have started the work
+ * @param conditions what must hold besides the lock
+ * @returns false if the lock was freed, somebody else may have started the work, or a condition has failed
  */
 async function writeNote(
   { calls, locks, clock, chance }: OnceParts,
@@ -202,6 +210,7 @@ async function writeNote(
   held: OwnLock,
   reservedIn: number,
   step: Extract<TransactStep, { readonly put: string }>,
+  conditions: readonly { key: string; version: number }[],
 ): Promise<boolean> {
   const limits = vital({ deadlineMs: wish.limits.deadlineMs })
   // The token and `reservedIn` still identify our work after a restore, but not after a new founding.
@@ -211,7 +220,7 @@ async function writeNote(
   let isLast = false
   const attempt = () => {
     isLast = held.signal.aborted
-    return write(held)
+    return write(held, ...conditions)
   }
   const pauseAfter = (error: ParliamentError, failures: number) =>
     !isLast && repeatsRelease(error) ? retryPauseMs(failures, chance()) : null
@@ -243,28 +252,36 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
   }
 }
 
+/**
+ * Writes a completion record.
+ * @param refused the record with the result, if writing that has just been refused. An earlier attempt whose answer was
+ * lost may have stored it all the same, so `note` is then written only over the placeholder.
+ */
+type NoteWriter = (note: string, refused?: string) => Promise<'written' | 'kept before' | 'lock lost'>
+
 /** Records the work as done, with its result if that can be stored. @returns whether the lock was still held */
-async function note(name: string, result: unknown, write: (note: string) => Promise<boolean>): Promise<boolean> {
-  const without = async (why: keyof typeof WITHOUT_RESULT, { message }: Error) => {
-    const isNoted = await write(why)
-    if (isNoted)
+async function note(name: string, result: unknown, write: NoteWriter): Promise<boolean> {
+  const without = async (why: keyof typeof WITHOUT_RESULT, { message }: Error, refused?: string) => {
+    const ending = await write(why, refused)
+    if (ending === 'written')
       warn(
         'PAXON_RESULT_NOT_KEPT',
         `The work of ${quoted(name)} is done, but later callers get an error instead of its result: ${message}`,
       )
-    return isNoted
+    return ending
   }
   let json: string
   try {
     json = result === undefined ? '' : exactJson(result, 'the result')
   } catch (error) {
-    return await without('done, no JSON', error as Error)
+    return (await without('done, no JSON', error as Error)) !== 'lock lost'
   }
-  return await write(DONE + json).catch((error: ParliamentError) => {
-    if (error.code === 'TOO_LARGE') return without('done, too large', error)
-    if (error.code === 'REFUSED_BY_LAW') return without('done, no room', error)
+  const ending = await write(DONE + json).catch((error: ParliamentError) => {
+    if (error.code === 'TOO_LARGE') return without('done, too large', error, DONE + json)
+    if (error.code === 'REFUSED_BY_LAW') return without('done, no room', error, DONE + json)
     throw error
   })
+  return ending !== 'lock lost'
 }
 
 /** Reports whether a key and value are a completion record or reservation of `runOnce`. */

@@ -1,11 +1,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
-import type { CallEvent, Citizen } from '@paxon/citizen'
+import { type CallEvent, type Citizen, ParliamentError } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
+import { PendingCalls } from '../../src/calls/sending-and-retries.js'
 
 const NAMES = ['alpha']
 const REMEMBER = { rememberMs: 60_000 }
@@ -297,3 +298,24 @@ describe('many callers with one name', () => {
     expect(island.clock.now() - began).toBeLessThan(5_000)
   })
 })
+
+test.each(['TOO_LARGE', 'REFUSED_BY_LAW'] as const)(
+  'a kept result stays if its retry is refused as %s',
+  async (code) => {
+    const { end, ada, bob } = await setUp()
+    const { add } = PendingCalls.prototype
+    // The write of the result passes, but its caller hears only of the refusal.
+    const work = () => {
+      const spy = jest.spyOn(PendingCalls.prototype, 'add')
+      spy.mockImplementationOnce(function (this: PendingCalls, operation, limits, fail) {
+        const done = () => fail(new ParliamentError(code, 'the retry is refused', 'unknown'))
+        return add.call(this, { ...operation, done }, limits, fail)
+      })
+      return 'receipt'
+    }
+    const first = await end(ada.runOnce('job', work))
+    jest.restoreAllMocks()
+    expect(await end(bob.runOnce('job', work))).toEqual({ ran: false, result: 'receipt' })
+    expect(first).toEqual({ ran: true, result: 'receipt' })
+  },
+)
