@@ -87,7 +87,7 @@ const SHORT = { belowMs: 5_000, renewedAfter: 1 / 5 }
 const RENEWED_ALONG_AFTER = 1 / 6
 /** A lease counts as lost after this fraction of its TTL. The rest lets the program stop, and covers clock drift. */
 export const LOST_AFTER = 4 / 5
-/** A lease that holds no lock is not renewed, and is dropped after this fraction of its TTL. */
+/** A lease that holds no lock is not renewed, and is ended after this fraction of its TTL. */
 const IDLE_UNTIL = 1 / 2
 /**
  * How many times a call tries to start a lease before it gives up. A new lease may expire before it can be used, for
@@ -171,6 +171,13 @@ export class LeaseRenewer {
   /** Ends a lease that is not needed any more, retrying through any outage. Never rejects. */
   abandon(lease: KeptLease): Promise<void> {
     return this.#whileEnding(lease, () => this.untilAnswered((limits) => this.#askToEnd(lease, limits)))
+  }
+
+  /** Ends an idle lease of locks, which would otherwise take memory in the store for the rest of its TTL. */
+  dropSpare(lease: KeptLease): void {
+    if (!this.#kept.has(lease)) return
+    this.#lose(lease, leaseLostError('it was not needed any more'))
+    void inBackground(() => this.abandon(lease))
   }
 
   /** Calls `abandon`, and waits for it no longer than a call's deadline. */
@@ -295,7 +302,11 @@ export class LeaseRenewer {
         this.ended(lease, REPLACED)
         continue
       }
-      if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
+      if (lease.isIdle && age >= IDLE_UNTIL * ttlMs) {
+        this.dropSpare(lease)
+        continue
+      }
+      if (age >= LOST_AFTER * ttlMs) {
         if (lease.claims.size > 0) this.#noteLapsed(lease)
         this.#lose(
           lease,
@@ -335,11 +346,14 @@ export class LeaseRenewer {
 
   /** Calls `close`, and ends the leases so that nobody has to wait for them to expire. Never rejects. */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
-    const inUse = [...this.#kept, ...this.#ending, ...this.#leaving.keys()].filter(
-      ({ isIdle, isInDoubt }) => !isIdle || isInDoubt,
-    )
+    const leases = [...this.#kept, ...this.#ending, ...this.#leaving.keys()]
     this.close(why)
-    await Promise.allSettled(inUse.map((lease) => this.end(lease, { deadlineMs })))
+    // A spare lease blocks nobody, so its end is not worth waiting through an outage.
+    const spareMs = Math.min(deadlineMs, this.#calls.times().firstTimeoutMs)
+    const ends = leases.map((lease) =>
+      this.end(lease, lease.isIdle && !lease.isInDoubt ? { deadlineMs: spareMs, failFast: true } : { deadlineMs }),
+    )
+    await Promise.allSettled(ends)
   }
 
   async renew(leases: readonly KeptLease[]): Promise<void> {

@@ -325,7 +325,10 @@ export class LockTaker {
     this.#shared.add(shared)
     if (this.#shared.size <= OFFERED_MAX) return
     const [oldest] = this.#shared
-    if (oldest !== undefined) this.#shared.delete(oldest)
+    if (oldest === undefined) return
+    this.#shared.delete(oldest)
+    // A lease that still has locks returns to the pool when it releases one.
+    if (oldest.names.size === 0 && oldest.lease !== null) this.#leases.dropSpare(oldest.lease)
   }
 
   /**
