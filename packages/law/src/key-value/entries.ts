@@ -6,8 +6,8 @@ const NODE_SIZE = 64
 
 /** The number of slots in the lookup cache `recent`; a power of two. */
 const RECENT_COUNT = 4_096
-/** The memory that a copy of the store costs at once, for its own lookup cache (`recent`). */
-const COPY_BYTES = 8 * RECENT_COUNT
+/** The memory that a copy of the store costs at once, without its lookup cache. */
+const COPY_BYTES = 4_096
 
 /** V8's overhead per entry, excluding the characters of its key and value (bench/scenarios/state-memory.js). */
 export const ENTRY_BYTES = 200
@@ -74,7 +74,11 @@ export class Entries {
   /** The total size of the entries that were replaced or deleted while a copy may have shared them. */
   private replacedEntryBytes = 0
   /** A cache of recently used entries, indexed by {@link placeOf}. */
-  private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
+  private readonly recent: (Entry | undefined)[]
+
+  constructor(recentCount = RECENT_COUNT) {
+    this.recent = new Array<Entry | undefined>(recentCount).fill(undefined)
+  }
 
   /**
    * Returns a bulk loader, which is fastest for entries in key order. `finish` returns null for a duplicate key. Most
@@ -129,7 +133,7 @@ export class Entries {
 
   get(key: string): Entry | undefined {
     const sortKey = sortKeyOf(key)
-    const place = placeOf(sortKey)
+    const place = placeOf(sortKey, this.recent.length)
     const recent = this.recent[place]
     if (recent?.sortKey === sortKey) return recent
     const entry = this.tree.get(sortKey)
@@ -164,7 +168,7 @@ export class Entries {
         expiry: this.moveEnd(sortKey, before?.expiry ?? null, endsAt),
       }
       this.tree.set(sortKey, entry)
-      this.recent[placeOf(sortKey)] = entry
+      this.recent[placeOf(sortKey, this.recent.length)] = entry
       return
     }
     const own: OwnEntry = before
@@ -188,19 +192,20 @@ export class Entries {
   delete(key: string, before: Entry): void {
     if (before.version <= this.sharedUpTo) this.replacedEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
-    this.recent[placeOf(sortKey)] = undefined
+    this.recent[placeOf(sortKey, this.recent.length)] = undefined
     this.moveEnd(sortKey, before.expiry, 0)
     this.tree.delete(sortKey)
   }
 
-  copy(): Entries {
-    const copy = new Entries()
+  /** @param hasCache false for a copy that is only iterated, which then has a single slot */
+  copy(hasCache = true): Entries {
+    const copy = new Entries(hasCache ? RECENT_COUNT : 1)
     copy.tree = this.tree.copy()
     copy.ending = this.ending.copy()
     copy.newest = this.newest
     copy.sharedUpTo = this.newest
     this.sharedUpTo = this.newest
-    this.replacedEntryBytes += COPY_BYTES
+    this.replacedEntryBytes += COPY_BYTES + 8 * copy.recent.length
     return copy
   }
 
@@ -240,10 +245,10 @@ export const bytesOf = (key: string, value: string, endsAt: number): number =>
  * Hashes a key to a cache slot. Keys often differ only in a trailing number, so the last characters are hashed like
  * decimal digits. Up to {@link RECENT_COUNT} consecutive numbers of the same length then get different slots.
  */
-function placeOf(sortKey: string): number {
+function placeOf(sortKey: string, count: number): number {
   let hash = sortKey.length
   for (let i = Math.max(0, sortKey.length - 6); i < sortKey.length; i++) hash = 10 * hash + sortKey.charCodeAt(i)
-  return hash & (RECENT_COUNT - 1)
+  return hash & (count - 1)
 }
 
 export const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)

@@ -687,15 +687,18 @@ export class KeyValueLaw implements Law {
 
   /** Copies the whole state in constant time. Decrees applied to the original or the copy do not affect the other. */
   copy(): KeyValueLaw {
-    const copy = this.copyOfKeys()
+    const copy = this.copyOfKeys(true)
     copy.leases = this.leases.copy()
     return copy
   }
 
-  /** Returns a copy without leases and locks, which is valid only for reading keys. */
-  copyOfKeys(): KeyValueLaw {
+  /**
+   * Returns a copy without leases and locks, which is valid only for reading keys.
+   * @param hasCache whether it speeds up lookups of single keys, which takes most of a new copy's memory
+   */
+  copyOfKeys(hasCache = false): KeyValueLaw {
     const copy = new KeyValueLaw(this.keysMax ?? undefined, this.unitsMax)
-    copy.entries = this.entries.copy()
+    copy.entries = this.entries.copy(hasCache)
     copy.units = this.units
     copy.bytes = this.bytes
     copy.clock = this.clock

@@ -4,7 +4,8 @@ import { isEmptyQuestion } from '../rights/rules.js'
 
 /** A copy is kept for this many ms after its last use. */
 export const COPY_MS = 60_000
-export const COPIES_MAX = 64
+/** Bounds only the time for scanning the copies, since `dropCostly` bounds their memory. */
+export const COPIES_MAX = 1_024
 
 interface Copy {
   readonly law: KeyValueLaw
@@ -34,9 +35,8 @@ function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
  * Copy-on-write views of the store at earlier decrees, from which the later pages of lists are served. A decree number
  * identifies a copy, since all priests have the same state at that decree.
  *
- * A copy is free at first, but retains the entries and tree nodes that are later replaced. If those take too much
- * memory, the oldest copies are dropped. If there are too many copies, those that nobody is paging through are dropped
- * first.
+ * A copy is small at first, but retains the entries and tree nodes that are later replaced. If those take too much
+ * memory, the oldest copies are dropped. If there are too many copies, `dropOne` chooses.
  */
 export class KeptCopies {
   private readonly law: KeyValueLaw
@@ -44,6 +44,8 @@ export class KeptCopies {
   private readonly bytesMax: () => number
   /** The oldest first. */
   private readonly byNumber = new Map<number, Copy>()
+  /** Lower bounds of `replacedBefore`, for copies without and with locks. They spare most decrees a scan. */
+  private leastBefore = { ofKeys: 0, ofAll: 0 }
 
   /** @param bytesMax returns how much memory all copies together may currently retain */
   constructor(law: KeyValueLaw, clock: Clock, bytesMax: () => number) {
@@ -77,9 +79,9 @@ export class KeptCopies {
    * lacks
    */
   ask(question: Uint8Array, number: number, room?: number): Uint8Array | null {
-    this.dropOld()
+    this.dropCostly()
     const copy = this.byNumber.get(number)
-    if (copy === undefined || !canAnswer(copy, question)) return null
+    if (copy === undefined || this.clock.now() - copy.usedAt >= COPY_MS || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
     const answer = copy.law.queryWithin(room, question, copy.time)
     // An empty query only keeps the copy alive, for a client that is still processing its first page.
@@ -99,8 +101,14 @@ export class KeptCopies {
     if (this.byNumber.size === 0) return
     const bytesMax = this.bytesMax()
     const [ofKeys, ofAll] = [this.replacedBytes(false), this.replacedBytes(true)]
-    for (const [number, { hasLocks, replacedBefore }] of this.byNumber)
+    if (Math.max(ofKeys - this.leastBefore.ofKeys, ofAll - this.leastBefore.ofAll) <= bytesMax) return
+    const least = { ofKeys, ofAll }
+    for (const [number, { hasLocks, replacedBefore }] of this.byNumber) {
+      const kind = hasLocks ? 'ofAll' : 'ofKeys'
       if ((hasLocks ? ofAll : ofKeys) - replacedBefore > bytesMax) this.byNumber.delete(number)
+      else least[kind] = Math.min(least[kind], replacedBefore)
+    }
+    this.leastBefore = least
   }
 
   private replacedBytes(withLocks: boolean): number {
@@ -109,11 +117,19 @@ export class KeptCopies {
 
   clear(): void {
     this.byNumber.clear()
+    this.leastBefore = { ofKeys: 0, ofAll: 0 }
   }
 
+  /**
+   * Drops the least recently used copy of the larger group: those that a client is paging through, or the others. So a
+   * flood of first pages does not end a slow list, and lists that were abandoned halfway do not crowd out new ones.
+   */
   private dropOne(): void {
-    const copies = [...this.byNumber].sort(([, a], [, b]) => a.usedAt - b.usedAt)
-    const [number] = copies.find(([, { isReadOn }]) => !isReadOn) ?? copies[0] ?? []
-    if (number !== undefined) this.byNumber.delete(number)
+    const readOn = [...this.byNumber.values()].filter(({ isReadOn }) => isReadOn).length
+    const isOfReadOn = 2 * readOn > this.byNumber.size
+    let oldest = { number: 0, usedAt: Number.POSITIVE_INFINITY }
+    for (const [number, { isReadOn, usedAt }] of this.byNumber)
+      if (isReadOn === isOfReadOn && usedAt < oldest.usedAt) oldest = { number, usedAt }
+    this.byNumber.delete(oldest.number)
   }
 }

@@ -68,6 +68,18 @@ test('states that were read to their end do not displace new ones', () => {
   for (const number of [keepNext(), keepNext()]) expect(copies.ask(PAGE, number)).not.toBeNull()
 })
 
+test('lists that were abandoned after a later page do not displace new ones', () => {
+  const { clock, copies, put, keep } = setUp()
+  const keepNext = () => {
+    clock.advance(1)
+    put('a')
+    return keep()
+  }
+  for (let i = 0; i < COPIES_MAX; i++) copies.ask(PAGE, keepNext())
+  const fleet = Array.from({ length: COPIES_MAX / 2 - 1 }, keepNext)
+  expect(fleet.filter((number) => copies.ask(PAGE, number) === null)).toEqual([])
+})
+
 test('a state is not kept any more when 32 MiB of it were replaced or deleted', () => {
   const { copies, put, keep } = setUp()
   const value = 'x'.repeat(1024 * 1024)
