@@ -130,7 +130,7 @@ export interface Door {
   readonly maxFrameBytes: number
   /** With this many connections open, further ones are rejected in the handshake (HTTP 503). */
   readonly maxConnections: number
-  /** Called once for each new connection, with its remote address. False rejects it in the handshake (HTTP 503). */
+  /** Called once for each new connection, with its remote address. False rejects it with `TOO_MANY_NEW`. */
   admits?(address: string): boolean
   onConnection(connection: Connection, secret?: ProvedSecret): void
   /**
@@ -224,11 +224,10 @@ export const NETWORK_CLOSE = {
 /** How long a close frame may stay unanswered before the connection is terminated. */
 export const CLOSE_TIMEOUT_MS = 1_000
 
-/**
- * The HTTP status line of an endpoint at its connection limit. Rate limiting also answers 503, so diallers tell the two
- * apart by this text.
- */
+/** The HTTP status line of an endpoint at its connection limit. Diallers tell the causes of a 503 apart by its text. */
 export const FULL = '503 Service Unavailable: all places are taken'
+/** The HTTP status line of an endpoint that limits the rate of new connections. */
+export const TOO_MANY_NEW = '503 Service Unavailable: too many new connections a second'
 
 /** The reason of a connection that ended without a close frame. */
 export const BROKEN: CloseReason = { code: NETWORK_CLOSE.BROKEN, reason: '' }

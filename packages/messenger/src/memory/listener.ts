@@ -1,4 +1,12 @@
-import { type Door, type DoorName, FULL, type Listener, type ListenOptions, NETWORK_CLOSE } from '../network.js'
+import {
+  type Door,
+  type DoorName,
+  FULL,
+  type Listener,
+  type ListenOptions,
+  NETWORK_CLOSE,
+  TOO_MANY_NEW,
+} from '../network.js'
 import type { Later, MemoryConnection } from './link.js'
 
 /** A listening port of an in-memory host, with its endpoints (doors) and their open connections. */
@@ -28,7 +36,7 @@ export class MemoryListener implements Listener {
     const door = this.options.doors[name]
     if (door === undefined) return '404 Not Found'
     if (this.connections[name].size >= door.maxConnections) return FULL
-    return door.admits?.(from) === false ? '503 Service Unavailable' : door
+    return door.admits?.(from) === false ? TOO_MANY_NEW : door
   }
 
   /** @param door what `doorFor` has returned */

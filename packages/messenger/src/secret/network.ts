@@ -1,6 +1,6 @@
 import { CLOSE, stretch } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
-import { ConnectionRateLimit } from '../connection-rate-limit.js'
+import { ConnectionRateLimit, hostOf } from '../connection-rate-limit.js'
 import { LogLimit } from '../log-limit.js'
 import type {
   CloseReason,
@@ -26,7 +26,7 @@ import { dialVerified } from './verify-outgoing.js'
 export const REPORTED_MAX = 64
 const REPORTING_MS = 60_000
 
-/** A connection that was refused for its secret or for an invalid proof. */
+/** A connection that was refused for its secret, for an invalid proof, or by the rate limit. */
 export interface RejectedConnection extends CloseReason {
   readonly door: DoorName
   readonly remote: string
@@ -41,13 +41,21 @@ export interface AuthenticationOptions {
   readonly mac: Mac
   /** The longest expected round trip, in ms. The authentication timeout grows with it. */
   readonly roundTripMs?: number | undefined
-  /** Reports a rejected connection: once per host and reason, and at most {@link REPORTED_MAX} times a minute. */
+  /**
+   * Reports a rejected connection: once per host and reason, and at most {@link REPORTED_MAX} times a minute. The rate
+   * limit has an allowance of its own, and is reported again each minute.
+   */
   readonly onRejected?: (who: RejectedConnection) => void
 }
 
 const ONLY_DIALLER_HAS_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
   reason: 'the listening side has no secret: pass the same --secret-file FILE to both sides, or to neither',
+}
+
+const OVER_RATE: CloseReason = {
+  code: CLOSE.OVERLOADED,
+  reason: 'too many new connections a second, from its host or from all; see docs/reference/LIMITS.md',
 }
 
 /**
@@ -61,6 +69,7 @@ export class AuthenticatedNetwork implements Network {
   private readonly inner: Network
   private readonly options: AuthenticationOptions
   private readonly rejections = new LogLimit({ keysMax: REPORTED_MAX, keyMs: REPORTING_MS })
+  private readonly overloads = new LogLimit({ keysMax: REPORTED_MAX, pauseMs: REPORTING_MS })
 
   /** @throws ParliamentError USAGE for a secret that is empty or too short */
   constructor(inner: Network, options: AuthenticationOptions) {
@@ -88,7 +97,12 @@ export class AuthenticatedNetwork implements Network {
   private protect(name: DoorName, door: Door): Door {
     const { keyring } = this
     const rateLimit = new ConnectionRateLimit(this.options.clock, door.maxConnections)
-    const admits = (address: string) => rateLimit.admit(address) && door.admits?.(address) !== false
+    const admits = (remote: string) => {
+      if (rateLimit.admit(remote)) return door.admits?.(remote) !== false
+      if (this.overloads.take(this.options.clock.now(), `${name} ${hostOf(remote)}`) > 0)
+        this.options.onRejected?.({ door: name, remote, ...OVER_RATE })
+      return false
+    }
     const onRejected = ({ remote }: Connection, reason: CloseReason) => this.report({ door: name, remote, ...reason })
     if (keyring !== null) {
       const { clock, randomHex, roundTripMs } = this.options

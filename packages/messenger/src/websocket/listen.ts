@@ -15,6 +15,7 @@ import {
   type ListenOptions,
   NETWORK_CLOSE,
   POST_BYTES_MAX,
+  TOO_MANY_NEW,
 } from '../network.js'
 import { HANDSHAKES_WAITING, HandshakeQueue } from '../tls/handshake-queue.js'
 import { acceptTls } from '../tls/server.js'
@@ -215,7 +216,7 @@ function rejectionOf(request: IncomingMessage, open: OpenDoor, settings: WebSock
   if (!isAllowed) return statusLine(403)
   if (!offersOurProtocol(request)) return statusLine(400)
   if (open.connections.size >= open.door.maxConnections) return FULL
-  return open.door.admits?.(request.socket.remoteAddress ?? '') === false ? statusLine(503) : null
+  return open.door.admits?.(request.socket.remoteAddress ?? '') === false ? TOO_MANY_NEW : null
 }
 
 function webSocketServer(door: Door): WebSocketServer {
