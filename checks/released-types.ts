@@ -210,8 +210,8 @@ function openUp(folder: string, present: string): void {
     const code = readFileSync(join(folder, file), 'utf8')
       .replace(/^(?=declare (?!global)|type |interface )/gm, 'export ')
       .replace(/^ *(?:#private|private (?!constructor).*);$/gm, '')
-      // No program reads or gives an internal option.
-      .replace(/(@internal[^/]*\*\/)\n *(?:readonly )?\w+\?: .*;$/gm, '$1')
+      // No program uses an internal option or getter.
+      .replace(/(@internal[^/]*\*\/)\n *(?:(?:readonly )?\w+\?|get \w+\(\)): .*;$/gm, '$1')
       .replace('const brand: unique symbol', `const brand: Exclude<keyof ${name}, keyof string>`)
     writeFileSync(join(folder, file), code)
   }
