@@ -72,4 +72,18 @@ export const ANSWERS = [
     edit: ['packages/http/src/error-statuses.ts', "error.outcome === 'unknown' ? 504 : ", ''],
     test: ['packages/http/test/statuses.test.ts', 'is 504 if and only if its outcome is unknown'],
   },
+  {
+    name: 'kept-result-replaced',
+    edit: ['packages/citizen/src/locks/run-once.ts', '[{ key, version: reserved.decree }]', '[]'],
+    test: ['packages/citizen/test/locks/run-once.heavy.test.ts', 'a kept result stays'],
+  },
+  {
+    name: 'window-erases-hits',
+    edit: [
+      'packages/parliament/src/entries/express-rate-limit.ts',
+      '.cas(key, { ifVersion: version, to: String(value), ttlMs: this.#windowMs })',
+      '.put(key, String(value), { ttlMs: this.#windowMs })',
+    ],
+    test: ['packages/parliament/test/citizens/rate-limit.test.ts', 'no hit is lost'],
+  },
 ]

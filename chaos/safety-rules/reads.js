@@ -68,4 +68,14 @@ export const READS = [
     ],
     test: ['packages/citizen/test/keys/updates.heavy.test.ts', 'a value that was overwritten before its call'],
   },
+  {
+    name: 'rounded-integer',
+    edit: ['packages/citizen/src/json/json-codec.ts', 'guardRounded(text, value, roundedAt)', 'false'],
+    test: ['packages/citizen/test/json/json.heavy.test.ts', 'is refused with'],
+  },
+  {
+    name: 'list-skips-invalid',
+    edit: ['packages/citizen/src/json/typed-entries.ts', 'this.#hasListener ? this.#read', 'true ? this.#read'],
+    test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a list and a page'],
+  },
 ]
