@@ -68,8 +68,9 @@ export function writePrograms(released: string, present: string): string[] {
   const deprecated = ['', '-browser']
     .flatMap((end) => exportsOf(moduleAt(join(released, `parliament/library-deprecated${end}.d.ts`))))
     .map(({ node }) => node)
-  const subjects = [...exported.values()].filter(({ node }) => !deprecated.includes(node))
-  const files = subjects.flatMap((subject) =>
+  // Deprecated names may be removed, so a program spells those types out.
+  for (const node of deprecated) exported.delete(node)
+  const files = [...exported.values()].flatMap((subject) =>
     (['named', 'spelt-out'] as const).flatMap((style) => {
       const { name, module, entry } = subject
       const lines = [...linesFor(subject, style), ...(style === 'named' ? wholeDouble(subject) : [])]
