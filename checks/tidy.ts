@@ -18,6 +18,21 @@ const USUAL_FOLDER =
 const OTHER_NAMES =
   /(?:parliament's|cluster's|shared)(?: own)? secret|secret of the parliament|(?<!A )priests? (?:is|are|was|were) (?:down|away)|missing priest/g
 
+/** A release before 0.14.0, or a feature level below 9. Addresses and other programs' versions do not match. */
+const OF_THE_PAST = new RegExp(
+  [
+    /(?<![\w.-])0\.(?:[1-9]|1[0-3])\.\d+(?!\.?\d)/,
+    /\b(?:before|since|release|version) 0\.(?:\d|1[0-3])\b(?!\.\d| ?(?:m?s\b|%))/,
+    /(?:\blevels?|_LEVEL)"?[ =:]+[1-8]\b(?!\.\d)/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'gi',
+)
+/** These pages describe upgrades, or stored formats, which priests read at every level. */
+const PAGES_OF_THE_PAST = /^CHANGELOG\.md$|^chaos\/released\/|\/(?:UPGRADES|LEDGER|STORE)\.md$/
+const withoutLevels = (page: string) => page.replace(/^## Feature levels$.*?(?=^## )/ms, '')
+
 const matches = (pattern: RegExp) => (text: string) => text.match(pattern) ?? []
 
 const isCode = (path: string) => /\.[cm]?[jt]sx?$|\.sh$|^(?:scripts|\.ci)\/\w+$/.test(path)
@@ -66,6 +81,12 @@ export function rules(root: string): Rule[] {
       name: 'only tests expect type errors',
       appliesTo: (path) => isCode(path) && !isTest(path),
       violations: matches(/@ts-expect-error\b/g),
+    },
+    {
+      // LIBRARY and FLAGS have the public docstrings and the texts of --help.
+      name: 'the manual mentions no release before 0.14.0 and no feature level below 9',
+      appliesTo: (path) => /\.md$|^deploy\//.test(path) && !PAGES_OF_THE_PAST.test(path),
+      violations: (text) => matches(OF_THE_PAST)(withoutLevels(text)),
     },
     {
       name: 'the manual and messages say "the main secret", and "absent" of a priest',

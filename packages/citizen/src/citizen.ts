@@ -514,7 +514,7 @@ export class Citizen implements Record<StepName, unknown> {
 
   /**
    * Yields the locks that have a holder or a waiter, sorted by name, from one consistent snapshot.
-   * @throws ParliamentError in the iteration, as {@link list}; `BAD_REQUEST` below feature level 4
+   * @throws ParliamentError in the iteration, as {@link list}
    * @example for await (const { name, holders } of citizen.listLocks({ prefix: 'jobs/' })) console.log(name, holders)
    */
   listLocks(
@@ -528,8 +528,8 @@ export class Citizen implements Record<StepName, unknown> {
    * Forcibly releases the lock of a holder that is gone, and grants it to the next waiter. A holder that is still
    * running gets no time to stop: its `signal` aborts only when it learns of the loss, at its next renewal at the
    * latest. The call is safe to repeat.
-   * @throws ParliamentError `BAD_REQUEST` if several readers share the token and neither `lease` nor `all` is given,
-   * and below feature level 4; others as {@link put}
+   * @throws ParliamentError `BAD_REQUEST` if several readers share the token and neither `lease` nor `all` is given;
+   * others as {@link put}
    * @example const [holder] = (await citizen.lockStatus('jobs/nightly')).holders
    * if (holder !== undefined) await citizen.freeLock('jobs/nightly', { token: holder.token, lease: holder.lease })
    */
@@ -668,8 +668,8 @@ export class Citizen implements Record<StepName, unknown> {
    * them beyond the limit fails with `REFUSED_BY_LAW`; one that does not grow them always works. Up to 64 prefixes can
    * have a limit, and a key counts towards each that it matches.
    * @param bytes counted as in docs/reference/LIMITS.md; null removes the limit
-   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN`
-   * without the main secret; others as {@link put}
+   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `FORBIDDEN` without the main secret; others as
+   * {@link put}
    * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
@@ -679,7 +679,7 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Returns a client for a law made with {@link defineLaw}. Give the law's type, as in `citizen.law<typeof Bank>()`;
    * none of its code is needed. Arguments and results are JSON. The first call of a command checks that the priests
-   * know it. Below feature level 6 that asks all of them, which takes up to a second while one is absent.
+   * know it.
    * @param options apply to every call of the returned client; `level` and `atLeast` only to questions
    * @throws ParliamentError from those calls: `REFUSED_BY_LAW` if the law's function throws or the state is full;
    * `BAD_REQUEST` for an unknown name, or an argument that is not JSON; others as {@link put}
@@ -804,8 +804,8 @@ export class Citizen implements Record<StepName, unknown> {
    * Pauses all commands of a custom law, and resolves once a majority has saved its state. Then restart the priests
    * with the edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers
    * questions. If this call rejects, the law may be paused anyway: call it again, or resume.
-   * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the main
-   * secret; others as {@link backup}
+   * @throws ParliamentError `BAD_REQUEST` for the built-in store, `FORBIDDEN` without the main secret; others as
+   * {@link backup}
    * @example const { decree } = await citizen.pauseLaw()
    */
   pauseLaw(options?: CallOptions): Promise<{ readonly decree: number }> {

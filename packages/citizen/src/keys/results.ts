@@ -27,7 +27,7 @@ export type Got<Value = string> = Stored<Value> & {
   readonly decree: number
   /** The name of the priest that answered. */
   readonly by: string
-  /** The id of the key's lease, if any. Not reported below feature level 4. */
+  /** The id of the key's lease, if any. */
   readonly lease?: number
 }
 

@@ -6,7 +6,6 @@ import {
   readFreeAnswer,
   readLockState,
   readLocksAnswer,
-  WAITING_SHOWN_MAX,
 } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
@@ -51,7 +50,7 @@ export interface LockStatus {
   readonly holders: readonly LockHolder[]
   /** The `value` of each of the first 500 waiters, in queue order. */
   readonly waiting: readonly string[]
-  /** The number of waiters. Null if there are 500 or more and the parliament is below feature level 4. */
+  /** The number of waiters. It is never null. */
   readonly waitingCount: number | null
   /** True if there may be more waiters than `waiting` lists. */
   readonly moreMayWait: boolean
@@ -94,8 +93,7 @@ export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptio
     return encode(() => lockQuestion(name), {})
   }
   return calls.inquiry(question, options, ({ decree, by, body }) => {
-    const { time, permits, holders, waiting, waitingCount: told } = decode(readLockState, body, 'none')
-    const waitingCount = told ?? (waiting.length < WAITING_SHOWN_MAX ? waiting.length : null)
+    const { time, permits, holders, waiting, waitingCount = waiting.length } = decode(readLockState, body, 'none')
     return {
       decree,
       by,

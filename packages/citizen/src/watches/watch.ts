@@ -61,9 +61,9 @@ export interface LockEvent {
   readonly unconfirmed?: true
 }
 
-/** A `LockEvent` for a waiting lease. `holders` lists at most that lease, unless the priest runs an older release. */
+/** A `LockEvent` for a waiting lease. `holders` lists at most that lease. */
 export interface PlaceEvent extends LockEvent {
-  /** Whether the lease waits for the lock; undefined if the priest does not report it. */
+  /** Whether the lease waits for the lock. */
   readonly isQueued?: boolean | undefined
   /**
    * Whether the event came from a follower, and may be outdated. A follower without watchers hears of new decrees with
@@ -171,10 +171,9 @@ export class OpenWatches {
 
   /** Watches one lease's request for a lock: yields its current status, and then the grant. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
-    const events = eventsOfLock(({ waiting, waitingCount }) => ({
-      // Normally `waiting` has this lease if it is queued, and is otherwise empty. Below feature level 4 there is no
-      // `waitingCount`, and `waiting` lists other leases too, so `isQueued` is unknown.
-      isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
+    const events = eventsOfLock(({ waiting }) => ({
+      // `waiting` has this lease if it is queued, and is otherwise empty.
+      isQueued: waiting.length > 0,
       mayBeOld: !this.#options.feed.isAtPresident,
     }))
     return this.#follow(KINDS.place, { lock, lease }, options, events)

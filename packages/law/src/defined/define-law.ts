@@ -41,7 +41,7 @@ export interface LawDefinition<Commands extends LawFunctions, Questions extends 
   readonly version?: number | undefined
   /**
    * An integer that you increase whenever you edit a command. A priest answers no call while its law's revision differs
-   * from the state's. It can never decrease, and above 1 it needs feature level 7. Default: 1.
+   * from the state's. It can never decrease. Default: 1.
    */
   readonly revision?: number | undefined
   /**
@@ -97,13 +97,11 @@ export function defineLaw<Commands extends LawFunctions, Questions extends LawFu
   const { commands, questions = {} as Questions, migrate } = definition
   const makeLaw = (onThrown?: OnThrown) => {
     if (revision === 1) return new FunctionsLaw(rules, onThrown)
-    const needs = 'so it must be given as it is to a priest of Paxon 0.6.0 or later'
-    throw new TypeError(`the law ${name} has revision ${revision}, ${needs}`)
+    // Priests call this only for a copy of the law. They would run it as revision 1, on a state of another revision.
+    throw new TypeError(`the law ${name} has revision ${revision}, so it must be given to a priest as it is`)
   }
   const law = { name, version, commands, questions, makeLaw }
-  // Release 0.5.0 knows no revisions, and would run a frozen definition on a state of the wrong revision. For an
-  // unfrozen one it calls `makeLaw`, which throws. So above revision 1 the object is sealed, not frozen.
-  return revision === 1 ? Object.freeze(law) : Object.seal({ ...law, revision, ...(migrate && { migrate }) })
+  return Object.freeze(revision === 1 ? law : { ...law, revision, ...(migrate && { migrate }) })
 }
 
 /** A validated {@link LawDefinition}. */

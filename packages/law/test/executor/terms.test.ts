@@ -150,7 +150,7 @@ describe('revisions', () => {
     (fields) => expect(() => defineLaw({ ...Bank, ...(fields as object) })).toThrow(TypeError),
   )
 
-  test('older releases find no new field in revision 1, and cannot make a law of a later one', () => {
+  test('revision 1 adds no field, and makeLaw refuses a later one, which it would lose', () => {
     expect(Object.keys(defineLaw({ ...Bank, revision: 1 }))).toEqual([
       'name',
       'version',
@@ -158,7 +158,6 @@ describe('revisions', () => {
       'questions',
       'makeLaw',
     ])
-    expect(Object.isFrozen(second())).toBe(false)
     expect(() => second().makeLaw()).toThrow(/revision 2/)
   })
 })
