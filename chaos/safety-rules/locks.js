@@ -80,4 +80,19 @@ export const LOCKS = [
     edit: ['packages/law/src/key-value/key-clock.ts', 'if (isFirst) return { at: clock.at, sweptAt: time }', ''],
     test: ['packages/law/test/key-value/expiry.heavy.test.ts', 'is not moved by the first sweep of a ballot'],
   },
+  {
+    name: 'ttl-of-stalled-president',
+    edit: ['packages/law/src/executor/roll-history.ts', 'this.preside([round, name, incarnation + 1])', ''],
+    test: ['packages/priest/test/store/expiry-across-presidents.heavy.test.ts', 'lives for its whole TTL'],
+  },
+  {
+    name: 'update-drops-lease',
+    edit: ['packages/citizen/src/keys/updates.ts', "if (keeps && !hasNone) return { kind: 'kept lease', hasTtl }", ''],
+    test: ['packages/citizen/test/keys/counters-and-leases.test.ts', 'lets the keys of a dead service end'],
+  },
+  {
+    name: 'lifetime-ignored',
+    edit: ['packages/citizen/src/keys/write-options.ts', "if (!takesTtl && row.ttlMs !== 'drops') refuse('ttlMs')", ''],
+    test: ['packages/citizen/test/keys/write-options.test.ts', 'a time to live beside a lease is refused'],
+  },
 ]

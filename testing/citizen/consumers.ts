@@ -1,4 +1,5 @@
 import type { ConsumeOptions, KeyChange, Tx } from '@paxon/citizen'
+import type { HostOptions } from '../priest/host.js'
 import { twoPrograms } from './two-programs.js'
 
 export type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
@@ -8,8 +9,8 @@ export const count: Handle = (changes, tx) => add(tx, 'count', changes.length)
 export const countEach: Handle = (changes, tx) => Promise.all(changes.map(({ key }) => add(tx, `done/${key}`, 1)))
 
 /** Two programs that can consume the orders under `o/`. */
-export async function setUp() {
-  const world = await twoPrograms()
+export async function setUp(ofPriest: HostOptions = {}) {
+  const world = await twoPrograms({}, ofPriest)
   const { ada, soon, island, read } = world
   return {
     ...world,

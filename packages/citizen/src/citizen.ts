@@ -279,7 +279,7 @@ export class Citizen implements Record<StepName, unknown> {
    * asynchronous. It may be called several times, even with a value that is never committed, so it should have no side
    * effects.
    * @param options with `lease`, the key is deleted when that lease ends, and is written even if its value is
-   * unchanged. A write with neither `lease` nor `keepLease` removes the key's lease.
+   * unchanged. Otherwise the key keeps its lease, unless `keepLease` is false.
    * @throws ParliamentError as {@link put}; `OVERLOADED` if competing updates of the key kept this one from finishing
    * in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
@@ -309,7 +309,7 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Runs `work` as an optimistic transaction over several keys, and commits its writes atomically. If a key that it
    * read has changed by then, `work` runs again, so it should have no other side effects. Conflicting calls take turns,
-   * as with {@link update}. At most 128 reads and writes in total are allowed.
+   * as with {@link update}. At most 2,048 reads and writes in total are allowed.
    * @returns what `work` returned. Its reads were all true at one moment, even if the call rejects with an error that
    * `work` threw.
    * @throws ParliamentError as {@link update}; `LEASE_ENDED` if `lock` was lost; `BAD_REQUEST` for too many keys, or a
@@ -342,7 +342,7 @@ export class Citizen implements Record<StepName, unknown> {
 
   /**
    * Reads and writes several keys atomically. If all conditions in `if` hold, the steps in `then` run, otherwise those
-   * in `else`. The three lists may have 128 entries in total.
+   * in `else`. The three lists may have 2,048 entries in total.
    * @param options with `lock`, `else` may only read
    * @throws ParliamentError `LEASE_ENDED` if a step attaches a key to a lease that has ended, in which case nothing
    * changes; others as {@link put}

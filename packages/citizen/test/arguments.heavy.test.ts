@@ -143,7 +143,10 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['transact', [{ then: [], if: [{ held: 'l', token: 7, is: 'b' }] }], /^if\[0\] .*"is".*"key"/],
   ['transact', [{ then: [{ delete: 'a', value: 'b' }] }], /^then\[0\] .*"value".*"put"/],
   ['transact', [{ then: [], else: [{ get: 'a', lease: 7 }] }], /^else\[0\] .*"lease".*"put"/],
-  ['transact', [{ then: Array(129).fill(put) }], /129 .*128/],
+  ['transact', [{ then: Array(2_049).fill(put) }], /2049 .*2048/],
+  ['transact', [{ if: [{ key: 'a', after: 1 }], then: [] }], /"after"/],
+  ['transact', [{ if: [{ key: 'a', below: 1.5 }], then: [] }], /if\[0\].below is 1.5/],
+  ['transact', [{ if: [{ key: 'a', above: 1, is: '2' }], then: [] }], /"above"/],
   ['lease', [{ ttlMs: '5000' }], /^ttlMs .*"5000"/],
   ['lease', [{ ttlMs: 999 }], /^ttlMs .*999.*1000/],
   ['lease', [{ ttlMs: 1e9 }], /^ttlMs .*86400000/],
@@ -444,26 +447,6 @@ describe('what a call ignores', () => {
     new Citizen(options).close()
     const named = warnings.map((warning) => warning.match(/"\w+"/g)?.join())
     expect(named).toEqual(['"lease"', '"level"', '"lease","level"', '"lease","level"', '"signal"'])
-  })
-
-  test('a time to live on cas and update, or beside a lease, ends no key, and the warning says where it belongs', async () => {
-    const { world, parliament, citizen } = onePriest()
-    parliament.endLeases(world)
-    const lease = await world.until(citizen.lease())
-    const ofLock = { ttlMs: 1_000, deadlineMs: 500 }
-    await world.until(citizen.cas('a', { ifAbsent: true, to: '1' }, ofLock))
-    await world.until(citizen.cas('b', { ifAbsent: true, to: '1', ttlMs: 1_000 }, { lease }))
-    await world.until(citizen.update('c', () => '1', ofLock))
-    await world.until(citizen.put('d', '1', { lease, ...ofLock }))
-    const forms = [
-      /"ttlMs".*to, ttlMs }/,
-      /"ttlMs".*without the lease/,
-      /"ttlMs".*tx\.put/,
-      /"ttlMs".*without the lease/,
-    ]
-    expect(warnings).toEqual(forms.map((form) => expect.stringMatching(form)))
-    await world.pass(3_000)
-    expect((await world.until(citizen.page({}))).entries).toHaveLength(4)
   })
 })
 

@@ -53,8 +53,8 @@ export const RESERVED_READINGS = 1 / 4
 export const JSON_BYTES_MAX = 4 * MIB
 /** A transaction nests 3 levels deep. */
 export const JSON_DEPTH_MAX = 8
-/** A transaction has up to 128 steps with 4 fields each. A parsed value takes far more memory than its text. */
-export const JSON_VALUES_MAX = 4_096
+/** A transaction has up to 2,048 steps with 5 fields each. A parsed value takes far more memory than its text. */
+export const JSON_VALUES_MAX = 16_384
 
 /**
  * The rest of a rejected body is read and discarded, up to this time and size. Many clients read the response only

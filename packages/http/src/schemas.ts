@@ -40,9 +40,7 @@ export const ofRead = {
 const keyTtlMs = whole(1).max(KEY_TTL_MS_MAX).optional()
 export const ofWrite = {
   lease: lease.optional().describe('The key is deleted when this lease ends.'),
-  ttlMs: keyTtlMs.describe(
-    'The key is deleted after this time. Only two elections within a minute can make it expire early.',
-  ),
+  ttlMs: keyTtlMs.describe('The key is deleted after this time. It does not go with a lease.'),
 }
 export const ofIncrement = {
   by: z.int().optional().describe('Default 1.'),
@@ -59,10 +57,15 @@ export const holder = z.object({ token, ...waiter.shape, heldMs: count }).regist
 export const heldLock = z.object({ name: lockName, token }).register(NAMES, { id: 'HeldLock' })
 export const listEntry = z.object({ key, value: value.optional(), version }).register(NAMES, { id: 'ListEntry' })
 
+const below = z.int().describe('The counter is less than this. A missing key counts as 0.')
+const above = z.int().describe('The counter is greater than this. A missing key counts as 0.')
+
 export const condition = z
   .union([
     z.strictObject({ key, is: value.nullable() }).register(NAMES, { id: 'ValueCondition' }),
     z.strictObject({ key, version: versionOrAbsent }).register(NAMES, { id: 'VersionCondition' }),
+    z.strictObject({ key, below, above: above.optional() }).register(NAMES, { id: 'BelowCondition' }),
+    z.strictObject({ key, above }).register(NAMES, { id: 'AboveCondition' }),
     z.strictObject({ held: lockName, token }).register(NAMES, { id: 'HeldCondition' }),
   ])
   .register(NAMES, { id: 'Condition' })
@@ -72,7 +75,7 @@ const anyStep = <Schemas extends Record<StepName, z.ZodType>>(schemas: Schemas) 
 
 export const step = anyStep({
   put: z
-    .strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() })
+    .strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional(), keepLease: z.boolean().optional() })
     .register(NAMES, { id: 'PutStep' }),
   increment: z.strictObject({ increment: key, ...ofIncrement }).register(NAMES, { id: 'IncrementStep' }),
   delete: z.strictObject({ delete: key }).register(NAMES, { id: 'DeleteStep' }),

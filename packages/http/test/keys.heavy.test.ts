@@ -177,6 +177,19 @@ test('keys get a time to live or a lease, and counters count', async () => {
   expect(JSON.stringify(noCounter)).toContain('"reason":"not-a-counter"')
 })
 
+test('a transaction compares counters, and may have 2,048 conditions and steps', async () => {
+  const take = { if: [{ key: 'quota', below: 1, above: -1 }], then: [{ increment: 'quota' }] }
+  expect([(await island.call('transact', take)).ok, (await island.call('transact', take)).ok]).toEqual([true, false])
+  const then = Array.from({ length: 2_047 }, (_, i) => ({
+    put: `long/${i}`,
+    value: '',
+    keepTtl: true,
+    keepLease: true,
+  }))
+  const { results } = await island.call('transact', { if: [{ key: 'quota', above: 0 }], then })
+  expect(results).toHaveLength(2_047)
+})
+
 test('list gives one page and its next, all as of one decree', async () => {
   for (const key of ['l/1', 'l/2', 'l/3']) await island.call('put', { key, value: 'old' })
   const first = await island.call('list', { prefix: 'l/', limit: 2, values: false })

@@ -9,7 +9,9 @@ export const VALUE_BYTES_MAX = 1_048_576
 export const KEY_TTL_MS_MAX = 366 * 86_400_000
 
 /** The most conditions and operations that a transaction may have together. */
-export const TRANSACTION_SIZE_MAX = 128
+export const TRANSACTION_SIZE_MAX = 2_048
+/** The same below feature level 10. */
+export const SHORT_TRANSACTION_SIZE_MAX = 128
 
 /** The most entries in one answer to a list. */
 export const LIST_ENTRIES_MAX = 10_000

@@ -112,7 +112,7 @@ test.each([
 
 test('the limits of values and of costly JSON hold in this form too', () => {
   expect(readOperation(encodeAttached({ op: 'put', key: 'k', value: 'v'.repeat(2 ** 20 + 1) }))).toMatch(/^a value is/)
-  expect(readOperation(bytes(`${'['.repeat(100_000)}\xff`))).toMatch(/more than 1024 values$/)
+  expect(readOperation(bytes(`${'['.repeat(100_000)}\xff`), 9)).toMatch(/more than 1024 values$/)
 })
 
 test('an event that is too long for the form stays JSON', () => {

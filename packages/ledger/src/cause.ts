@@ -28,15 +28,16 @@ function operationIn(body: Uint8Array, level?: number): string {
   // A subclass of the store may have operations of its own.
   if (typeof operation === 'string') return 'other'
   if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
-  // A client may send an update as a transaction that depends on its own previous write (`after`). Report that as
-  // `cas`, like any other update.
-  if (isChainedCas(operation)) return 'cas'
+  // A client may send an update as a transaction, to depend on its own previous write (`after`) or to keep the key's
+  // lease. Report that as `cas`, like any other update.
+  if (isUpdate(operation)) return 'cas'
   // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
   const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []
   return STEP_NAMES.find((name) => name in step) ?? 'transact'
 }
 
-function isChainedCas({ if: [condition, ...others], then: [step, ...more] }: Extract<Operation, { then: unknown }>) {
-  if (condition === undefined || !('after' in condition) || step === undefined || !('put' in step)) return false
+function isUpdate({ if: [condition, ...others], then: [step, ...more] }: Extract<Operation, { then: unknown }>) {
+  if (condition === undefined || step === undefined || !('put' in step)) return false
+  if (!('after' in condition || ('version' in condition && condition.key === step.put && step.keepLease))) return false
   return others.length + more.length === 0 && (step.lease ?? step.ttlMs ?? step.keepTtl) === undefined
 }

@@ -30,7 +30,7 @@ export const FROZEN_TEXTS = {
     /^(?:keys and values (?:may take (\d+) bytes of memory,|have \d+ characters)|there are \d+ keys already)/,
   'prefix-full': /^the keys with the prefix ("(?:[^"\\]|\\.)*") may take (\d+) bytes of memory,/s,
   'lock-queue-full': /^\d+ leases wait for the lock already/,
-  'not-a-counter': /"increment" cannot add to it$/,
+  'not-a-counter': /(?:"increment" cannot add to|a condition cannot compare) it$/,
   /** The law's refusal of a call that it does not know, as when a newer client uses an older priest. */
   'unknown-call':
     /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/,

@@ -14,7 +14,7 @@ export const HEAD_BYTES_MAX = 1024 * 1024
 export const MESSAGES_MAX = 4_096
 /** The maximum number of decrees in a run (a consecutive range), and in a whole frame. */
 export const RUN_MAX = 65_536
-/** The maximum size of a decree. */
+/** The maximum size of a decree, not counting the ballot that a write with a TTL names. */
 export const DECREE_BYTES_MAX = 1_200_000
 /** The flow-control credit that a watch event uses in addition to its body. */
 export const EVENT_ROOM_BYTES = 100

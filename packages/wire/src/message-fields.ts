@@ -1,3 +1,4 @@
+import { BALLOT_BYTES_MAX } from '@paxon/law'
 import {
   type AskAnswer,
   addDecree,
@@ -146,7 +147,8 @@ export function decreesIn(
   from: number,
   bytes: BodySplitter,
 ): Decree[] | undefined {
-  if (!isColumn(lengths, DECREE_BYTES_MAX, RUN_MAX) || !isWhole(olive) || olive > RUN_MAX) return undefined
+  if (!isColumn(lengths, DECREE_BYTES_MAX + BALLOT_BYTES_MAX, RUN_MAX) || !isWhole(olive) || olive > RUN_MAX)
+    return undefined
   const count = lengths.length + olive
   bytes.count(count)
   if (!Number.isSafeInteger(from + count))

@@ -54,6 +54,8 @@ export interface LawCalls {
   outageSince(time: number): ParliamentError | null
   /** The present eras, which end when the citizen switches to another parliament, as `followRestore` allows. */
   eras(): Eras
+  /** The feature level of the parliament's store, as far as this client knows. */
+  storeLevel(): number
 }
 
 /** A key's value and version. In TypeScript, checking either one for null narrows both. */
@@ -80,7 +82,7 @@ export function keyTtlFrom(name: string, ttlMs: unknown): number {
   return Math.ceil(checkMs(name, ttlMs, KEY_TTL_MS_MAX))
 }
 
-/** Validates a counter's increment. @throws ParliamentError BAD_REQUEST */
+/** Validates a counter's increment or bound. @throws ParliamentError BAD_REQUEST */
 export function stepFrom(name: string, by: unknown): number {
   if (typeof by === 'number' && Number.isSafeInteger(by)) return by
   throw badRequest(`${name} is ${nameValue(by)}, and must be a whole number, such as 1 or -5, up to 2^53 - 1.`)

@@ -1,3 +1,4 @@
+import { FIRST_LEVEL, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
 import type { Eras } from '../premises.js'
 
@@ -15,6 +16,7 @@ export const RESTORED_FROM = 2 ** 50
 export class LastSeen {
   #parliament: string | null
   #decree = 0
+  #storeLevel: number | null = null
   #eras: Eras = { parliament: { isOver: false }, lineage: { isOver: false } }
   /** Whether the citizen has switched parliaments, and no majority has answered since. */
   #isLineageUnknown = false
@@ -33,6 +35,22 @@ export class LastSeen {
   /** The largest decree number in any answer; 0 before the first. */
   get decree(): number {
     return this.#decree
+  }
+
+  /** The highest feature level that a priest has reported for the store; the latest before the first report. */
+  get storeLevel(): number {
+    return this.#storeLevel ?? LATEST_LEVEL
+  }
+
+  /** Records a priest's welcome. Any law but the built-in one, even a subclass of it, is at best a store of level 1. */
+  welcomed({
+    attached,
+    level = LIVE_LEVEL,
+  }: {
+    readonly attached?: true | undefined
+    readonly level?: number | undefined
+  }): void {
+    this.#storeLevel = Math.max(this.#storeLevel ?? FIRST_LEVEL, attached ? level : FIRST_LEVEL)
   }
 
   get eras(): Eras {
@@ -72,6 +90,7 @@ export class LastSeen {
   forget(why: ParliamentError): void {
     this.#parliament = null
     this.#decree = 0
+    this.#storeLevel = null
     this.#isLineageUnknown = true
     this.#end('parliament')
     for (const listener of this.#listeners) listener(why)

@@ -1,4 +1,4 @@
-import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { attachedPut, transactionSizeMax } from '@paxon/law'
 import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
 import { allOf } from '../signals.js'
@@ -39,6 +39,7 @@ export interface TxCall {
   readonly name: string
   /** How many reads and writes the library itself adds. */
   readonly ownSteps: number
+  storeLevel(): number
   /** What the function was processing, such as ` for decree 7`. */
   readonly work?: string
   /**
@@ -186,12 +187,14 @@ export class Attempt implements Tx {
     const options = optionsMeant('put of atomically', given)
     const earlier = this.writes.get(key)
     // Only a key's last put is sent. So after `put(key, a, { ttlMs })`, a `put(key, b, { keepTtl: true })` must take
-    // over the first put's TTL.
+    // over the first put's TTL. The same holds for a lease.
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
     const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
+    const inheritsLease = options?.keepLease === true && options.lease === undefined && earlier !== undefined
+    const { lease, keepLease }: TxPutOptions = (inheritsLease ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
       this.#checkPut(key, text)
-      return { put: key, value: text, lease: options.lease, ttlMs, keepTtl }
+      return { put: key, value: text, lease, ttlMs, keepTtl, keepLease }
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
     check?.catch(() => {})
@@ -232,9 +235,15 @@ export class Attempt implements Tx {
     if (!among.has(key)) this.#grow(key)
   }
 
+  /** The most reads and writes that the commit may have. */
+  get sizeMax(): number {
+    return transactionSizeMax(this.#call.storeLevel())
+  }
+
   #grow(key: string): void {
-    if (this.#size === TRANSACTION_SIZE_MAX) {
-      const message = `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`
+    const { sizeMax } = this
+    if (this.#size >= sizeMax) {
+      const message = `With ${quoted(key)}, ${this.#call.name} has more than ${sizeMax - this.#call.ownSteps} reads and writes: divide the work.`
       this.#excess = badRequest(message, 'too-many-steps')
       throw this.#excess
     }

@@ -13,7 +13,7 @@ import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { limitsOn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { joined, type Premises, premisesOf } from '../premises.js'
+import { premisesOf } from '../premises.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
 import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
@@ -30,6 +30,8 @@ export type TransactStep =
       readonly ttlMs?: number | undefined
       /** Whether the key keeps its current time to live. Otherwise it gets this step's `ttlMs`, or none. */
       readonly keepTtl?: boolean | undefined
+      /** Whether the key keeps its current lease. Otherwise it gets this step's `lease`, or none. */
+      readonly keepLease?: boolean | undefined
     }
   /** Adds `by` (default 1) to an integer. `ttlMs` applies only if this creates the key. */
   | { readonly increment: string; readonly by?: number | undefined; readonly ttlMs?: number | undefined }
@@ -69,6 +71,7 @@ export type StepResults<Steps extends readonly TransactStep[]> = {
 export interface TransactRequest<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> {
   /**
    * Conditions that must all hold. Without any, `then` is applied. The version null means that the key does not exist.
+   * `below` and `above` compare a counter, and a missing key counts as 0.
    */
   readonly if?: readonly (Condition | { readonly key: string; readonly version: number | null })[] | undefined
   /** Applied in order if all conditions hold. A step sees the changes of earlier steps. */
@@ -98,7 +101,7 @@ export type Transacted<Then extends readonly TransactStep[], Else extends readon
 const LISTS = ['if', 'then', 'else'] as const
 /** The allowed fields of conditions and steps, by the field that identifies their kind. */
 const FIELDS = {
-  if: itemFieldsOf({ key: ['is', 'version'], held: ['token'] }),
+  if: itemFieldsOf({ key: ['is', 'version', 'below', 'above'], held: ['token'] }),
   then: itemFieldsOf(Object.fromEntries(STEP_NAMES.map((name) => [name, Object.keys(STEPS[name].fields)]))),
 }
 
@@ -117,14 +120,20 @@ function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemF
   )
 }
 
+/** The law expresses a flag that is off by leaving it out. */
+const flagFrom: FieldReader = (_, isOn) => (isOn === false ? undefined : isOn)
+
 /** Parsers for the non-string fields. Strings are validated by `encode`, as for other calls. */
 const READERS: Readonly<Record<string, FieldReader>> = {
   version: (_, version) => version,
   token: (_, token) => token,
   lease: leaseId,
   ttlMs: keyTtlFrom,
-  keepTtl: (_, keeps) => (keeps === false ? undefined : keeps),
+  keepTtl: flagFrom,
+  keepLease: flagFrom,
   by: stepFrom,
+  below: stepFrom,
+  above: stepFrom,
 } satisfies Record<FieldWithoutText<Condition | TransactOperation>, FieldReader>
 
 type FieldReader = (name: string, given: unknown) => unknown
@@ -165,10 +174,9 @@ function withLeasesOf(
   given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>,
   options?: WriteOptions,
 ) {
-  let premises: Premises
-  for (const steps of [given?.then, given?.else])
-    if (Array.isArray(steps)) for (const step of steps) premises = joined(premises, premisesOf(step))
-  return limitsOn(options, premises)
+  const steps = [given?.then, given?.else].flatMap((list) => (Array.isArray(list) ? list : []))
+  const premises = [...new Set(steps.flatMap((step) => premisesOf(step) ?? []))]
+  return limitsOn(options, premises.length === 0 ? undefined : premises)
 }
 
 /**

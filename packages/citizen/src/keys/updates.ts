@@ -1,3 +1,4 @@
+import { KEPT_LEASE_LEVEL } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, type ParliamentError, quoted } from '@paxon/wire'
 import { type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
@@ -27,11 +28,8 @@ export type Updated<Value = string> = Stored<Value> & {
 /** Options of `update`. */
 export interface UpdateOptions extends PutOptions {
   /**
-   * Whether the key keeps its lease.
-   * - Not set: the lease is removed, so the key no longer ends with it. Node warns once.
-   * - `false`: the same, without the warning.
-   * - `true`: the lease is kept. If it belongs to another account, or another entry of the rights file, the call
-   *   rejects with `LEASE_ENDED`.
+   * Whether the key keeps its lease, whoever owns it. By default it does, unless `lease` gives it another. `false`
+   * detaches the key. At feature level 9 only `true` keeps a lease, and not that of another account.
    */
   readonly keepLease?: boolean | undefined
 }
@@ -99,6 +97,16 @@ class UpdateCall {
     this.#turn = parts.turns.enter([key], era)
   }
 
+  /** Whether the store can keep a key's lease without being told which it is. */
+  get #canKeep(): boolean {
+    return this.#calls.storeLevel() >= KEPT_LEASE_LEVEL
+  }
+
+  /** Whether the write must name the key's lease to keep it, and so needs a read of the version that it replaces. */
+  get #namesLease(): boolean {
+    return this.#keepLease === true && !this.#canKeep
+  }
+
   async run(): Promise<Updated> {
     const [turn, key] = [this.#turn, this.#key]
     try {
@@ -107,7 +115,7 @@ class UpdateCall {
       const first = await this.#read()
       let hasFollowed = false
       while (!turn.hasBegun()) {
-        const next = this.#keepLease ? turn.begun.then(() => null) : turn.follow(key)
+        const next = this.#namesLease ? turn.begun.then(() => null) : turn.follow(key)
         const following = await this.#budget.awaitTurn(next, turn)
         if (following === null) break
         hasFollowed = true
@@ -125,13 +133,13 @@ class UpdateCall {
   /** Updates the key starting from a committed state, and retries on conflicts. */
   async #lead(latest: KeyState): Promise<Updated> {
     for (let old = latest; ; ) {
-      if (this.#keepLease && old.version !== this.#lastRead.version) old = await this.#read()
+      if (this.#namesLease && old.version !== this.#lastRead.version) old = await this.#read()
       const ending = await this.#runChange(old.value)
       if ('error' in ending) throw ending.error
       const to = ending.result
       if (this.#isUnchanged(old, to)) return await this.#unchanged(old)
       this.#budget.checkRetry()
-      const sent = to !== null && !this.#keepLease && this.#calls.takesChains() ? new SentWrite(to, old.ttlMs) : null
+      const sent = to !== null && !this.#namesLease && this.#calls.takesChains() ? new SentWrite(to, old.ttlMs) : null
       const writing = this.#write(old, to, unchanged(old.version, true), sent)
       if (sent !== null) this.#turn.beginChain(this.#key, sent)
       const written = await writing
@@ -195,10 +203,11 @@ class UpdateCall {
 
   /**
    * Whether the write can be skipped because it changes nothing. If the caller gave a lease, even the same value must
-   * be written, to attach the key to that lease.
+   * be written, to attach the key to that lease. The same holds for detaching it.
    */
   #isUnchanged(old: Basis, to: string | null): boolean {
-    return to === old.value && (to === null || this.#lease === undefined)
+    const detaches = this.#keepLease === false && this.#lastRead.lease !== undefined
+    return to === old.value && (to === null || (this.#lease === undefined && !detaches))
   }
 
   async #unchanged(old: KeyState): Promise<Updated> {
@@ -213,13 +222,8 @@ class UpdateCall {
    * is set.
    */
   async #write(old: Basis, to: string | null, condition: Condition, sent: SentWrite | null) {
-    const [key, keepLease, lease] = [this.#key, this.#keepLease, this.#lease]
-    // With `keepLease`, always ask to keep the TTL, so that a parliament below feature level 4 refuses the write. Such
-    // a parliament does not report leases, so the write would otherwise drop the lease silently.
-    const keeps = old.ttlMs !== undefined || keepLease
-    const lifetime: Lifetime = keeps
-      ? { kind: 'kept ttl', lease: keepLease ? this.#lastRead.lease : lease }
-      : this.#given
+    const [key, lifetime] = [this.#key, this.#lifetimeAfter(old)]
+    const isDropped = to !== null && !this.#canKeep && (this.#keepLease ?? this.#lease) === undefined
     const value: NewValue = to === null ? { kind: 'delete' } : { kind: 'put', text: to }
     let committed: KeyState | null = null
     try {
@@ -230,11 +234,23 @@ class UpdateCall {
       const ttl = old.ttlMs !== undefined && { ttlMs: old.ttlMs }
       committed = { decree, ...storedIn({ value: to, version: decree, ...ttl }) }
       this.#turn.saw(key, committed)
-      if (to !== null && this.#lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
+      if (isDropped && this.#lastRead.lease) warnOfDroppedLease(key)
       return { ok: true, state: { ...committed } }
     } finally {
       sent?.settle(committed)
     }
+  }
+
+  /** Returns the lifetime for a write that replaces `old`. The key always keeps its TTL. */
+  #lifetimeAfter(old: Basis): Lifetime {
+    const hasTtl = old.ttlMs !== undefined
+    const { version, lease } = this.#lastRead
+    if (this.#namesLease) return { kind: 'kept ttl', lease }
+    // If a read has shown that this version has no lease, a plain `cas` will do, which is cheaper.
+    const hasNone = old.value === null || ('version' in old && old.version === version && lease === undefined)
+    const keeps = this.#canKeep && this.#keepLease !== false && this.#lease === undefined
+    if (keeps && !hasNone) return { kind: 'kept lease', hasTtl }
+    return hasTtl ? { kind: 'kept ttl', lease: this.#lease } : this.#given
   }
 
   async #read(): Promise<KeyState> {
@@ -259,7 +275,7 @@ function warnOfDroppedLease(key: string): void {
   hasWarned = true
   warn(
     'PAXON_LEASE_DROPPED',
-    `update has taken the lease from ${quoted(key)}, so the key now outlives its program. Give keepLease: true to keep the lease, or false if you mean this.`,
+    `update has taken the lease from ${quoted(key)}, so the key now outlives its program. Until the parliament has feature level ${KEPT_LEASE_LEVEL}, give keepLease: true to keep the lease, or false if you mean this.`,
   )
 }
 

@@ -15,23 +15,23 @@ export interface PutOptions extends WriteOptions {
 /** A key's time to live, given in the options of `put` or next to `to` in `cas`. */
 export interface KeyTtl {
   /**
-   * The key is deleted after this time, from 1 ms to a year. The countdown pauses while there is no president, and
-   * after two elections within a minute it can end early, by the time for which two terms overlapped. So store a strict
-   * deadline in the value too. Ignored if `lease` is given.
+   * The key is deleted after this time, from 1 ms to a year, and never earlier. The countdown pauses while there is no
+   * president. It does not go with `lease`.
    */
   readonly ttlMs?: number | undefined
 }
 
 /**
- * How one write method treats each option. `drops` means that the option is ignored with a warning.
+ * How one write method treats each option. A call that can create a key `refuses` an option that it cannot honour,
+ * since the key would never end. Any other call `drops` it, with a warning.
  *
- * A dropped option must stay dropped in later releases. For example, programs pass their lock options to writes too. If
- * `ttlMs` began to take effect there, it would delete their keys.
+ * A call must not begin to take an option that it has once dropped. For example, programs pass their lock options to
+ * writes too. If `ttlMs` began to take effect there, it would delete their keys.
  */
 interface Row {
-  readonly lease: 'takes' | 'drops'
+  readonly lease: 'takes' | 'refuses' | 'drops'
   /** `needs` means that the option is required. It may then be null, which makes the key permanent. */
-  readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'drops'
+  readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'refuses' | 'drops'
   /**
    * Whether the call takes a lock. A call that is only part of a write, such as `tx.put`, takes no lock, deadline or
    * signal. `refusesFor` is then the advice in the error for a lock.
@@ -42,11 +42,11 @@ interface Row {
    * shared option may be listed to override that setting.
    */
   readonly own?: OptionNames
-  /** The call to suggest when an option is dropped, with `?` in place of the option. */
+  /** The call to suggest when an option is refused or dropped, with `?` in place of the option. */
   readonly instead?: string
   /**
-   * Whether it is an error to pass a lease in place of the options. Other calls accept that, and use the lease's
-   * signal.
+   * Whether it is an error to pass a lease in place of the options. Other calls treat that as `{ lease }`, and use
+   * the lease's signal.
    */
   readonly refusesLease?: true
 }
@@ -54,7 +54,7 @@ interface Row {
 /** What each call does with each option. A test compares this with the calls, and with docs/reference/CALLS.md. */
 export const WRITE_OPTIONS = {
   put: { lease: 'takes', ttlMs: 'takes without a lease', lock: 'takes' },
-  cas: { lease: 'takes', ttlMs: 'drops', lock: 'takes', instead: 'cas(key, { ifVersion, to, ? })' },
+  cas: { lease: 'takes', ttlMs: 'refuses', lock: 'takes', instead: 'cas(key, { ifVersion, to, ? })' },
   'the second argument of cas': {
     lease: 'takes',
     ttlMs: 'takes without a lease',
@@ -63,34 +63,32 @@ export const WRITE_OPTIONS = {
   },
   update: {
     lease: 'takes',
-    ttlMs: 'drops',
+    ttlMs: 'refuses',
     lock: 'takes',
     own: { keepLease: true },
     instead: 'tx.put(key, value, { ? }) within atomically',
   },
   expire: { lease: 'drops', ttlMs: 'needs', lock: 'takes', instead: 'put(key, value, { ? })', refusesLease: true },
   increment: {
-    lease: 'drops',
+    lease: 'refuses',
     ttlMs: 'takes',
     lock: 'takes',
     own: { by: true },
     instead: "cas(key, { ifAbsent: true, to: '0', ? }) before it",
-    refusesLease: true,
   },
   delete: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
   putAll: {
-    lease: 'drops',
-    ttlMs: 'drops',
+    lease: 'refuses',
+    ttlMs: 'refuses',
     lock: 'takes',
     own: { onProgress: 'rare' },
     instead: 'put(key, value, { ? }) for each key',
-    refusesLease: true,
   },
   deletePrefix: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
-  transact: { lease: 'drops', ttlMs: 'drops', lock: 'takes', instead: 'the step { put: key, value, ? }' },
+  transact: { lease: 'refuses', ttlMs: 'refuses', lock: 'takes', instead: 'the step { put: key, value, ? }' },
   atomically: {
-    lease: 'drops',
-    ttlMs: 'drops',
+    lease: 'refuses',
+    ttlMs: 'refuses',
     lock: 'takes',
     own: { lock: true },
     instead: 'tx.put(key, value, { ? })',
@@ -99,7 +97,7 @@ export const WRITE_OPTIONS = {
     lease: 'takes',
     ttlMs: 'takes',
     lock: { refusesFor: 'give { lock } to atomically itself' },
-    own: { keepTtl: true },
+    own: { keepTtl: true, keepLease: 'rare' },
   },
 } as const satisfies Readonly<Record<string, Row>>
 
@@ -159,9 +157,14 @@ export function optionsMeant<Options extends GivenOptions>(call: WriteCall, give
 export function checkWriteOptions(call: WriteCall, given: GivenOptions, hasOtherLease = false) {
   const row: Row = WRITE_OPTIONS[call]
   const isLeased = hasOtherLease || given?.lease !== undefined
-  const takesTtl = row.ttlMs === 'takes without a lease' ? !isLeased : row.ttlMs !== 'drops'
+  const takesTtl = row.ttlMs === 'takes without a lease' ? !isLeased : row.ttlMs === 'takes' || row.ttlMs === 'needs'
   if (call === 'put' && takesTtl && given?.ttlMs === undefined) refuseOtherTtl(given)
   const { names, advice } = rulesOf(call, takesTtl)
+  const refuse = (name: 'lease' | 'ttlMs') => {
+    if ((given?.[name] ?? null) !== null) throw badRequest(`${call} cannot take ${name} here. ${advice.get(name)}`)
+  }
+  if (row.lease === 'refuses') refuse('lease')
+  if (!takesTtl && row.ttlMs !== 'drops') refuse('ttlMs')
   if (row.lock !== 'takes') {
     refuseLock(call, given, row.lock.refusesFor)
     checkOptionsOf(call, given, names, { advice, refusesConditions: true })
@@ -184,7 +187,7 @@ function refuseOtherTtl(given: unknown): void {
 const rules = { withTtl: new Map<WriteCall, Rules>(), without: new Map<WriteCall, Rules>() }
 type Rules = { readonly names: OptionNames; readonly advice: ReadonlyMap<string, string> }
 
-/** Returns the option names that a call accepts, and the advice in its warnings about dropped ones. */
+/** Returns the option names that a call accepts, and the advice for those that it refuses or drops. */
 function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
   const known = takesTtl ? rules.withTtl : rules.without
   const made = known.get(call)
@@ -199,7 +202,7 @@ function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
   const formFor = (name: string) => instead && `For that, use ${instead.replace('?', name)}.`
   const ofTtl = takesTtl
     ? 'Write ttlMs, with a time in ms.'
-    : ttlMs === 'drops'
+    : ttlMs !== 'takes without a lease'
       ? formFor('ttlMs')
       : 'A key ends with its lease or after its time: for that, give ttlMs without the lease.'
   const pairs = [['lease', formFor('lease')], ...TTL_NAMES.map((name) => [name, ofTtl])]

@@ -43,6 +43,8 @@ export type Lifetime =
   | { readonly kind: 'ttl'; readonly ttlMs: number }
   /** The key keeps its current TTL, if any, and gets this lease or none. */
   | { readonly kind: 'kept ttl'; readonly lease: number | undefined }
+  /** The key keeps its current lease and TTL, if any. It needs feature level 10. */
+  | { readonly kind: 'kept lease'; readonly hasTtl: boolean }
 
 export const PERMANENT: Lifetime = { kind: 'permanent' }
 
@@ -105,6 +107,8 @@ function stepOf(key: string, value: NewValue, lifetime: Lifetime): TransactOpera
   if (value.kind === 'delete') return { delete: key }
   const ttl = lifetime.kind === 'ttl' && { ttlMs: lifetime.ttlMs }
   if (value.kind === 'increment') return { increment: key, by: value.by, ...ttl }
+  if (lifetime.kind === 'kept lease')
+    return { put: key, value: value.text, keepLease: true, ...(lifetime.hasTtl && { keepTtl: true }) }
   const lease = 'lease' in lifetime && lifetime.lease !== undefined && { lease: lifetime.lease }
   return { put: key, value: value.text, ...lease, ...ttl, ...(lifetime.kind === 'kept ttl' && { keepTtl: true }) }
 }

@@ -29,12 +29,12 @@ export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>
  * writing, or only waiting for the lock. Releases are not wrapped.
  */
 export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
-  const { clock, inquiry, deadlineMs, times, limitSince, outageSince, eras } = calls
+  const { clock, inquiry, deadlineMs, times, limitSince, outageSince, eras, storeLevel } = calls
   const petition: LawCalls['petition'] = (build, options = {}, read) =>
     isVital(options)
       ? calls.petition(build, options, read)
       : writing((signal) => calls.petition(build, { ...options, signal: options.signal ?? signal }, read))
-  return { clock, petition, inquiry, deadlineMs, times, limitSince, outageSince, eras }
+  return { clock, petition, inquiry, deadlineMs, times, limitSince, outageSince, eras, storeLevel }
 }
 
 /**

@@ -280,7 +280,7 @@ test('ends at its deadline and by its signal, and says if no priest answers', as
   expect(await failure(world, move(citizen))).toEqual({ code: 'UNREACHABLE', outcome: 'none' })
 })
 
-test('has room for 128 reads and writes, and a tx cannot be used afterwards', async () => {
+test('has room for 128 reads and writes at level 9, and a tx cannot be used afterwards', async () => {
   const { world, citizen } = await setUp()
   const full = citizen.atomically(async (tx) => {
     for (let at = 0; at < 128; at++) tx.put(`k${at % 64}`, String(await number(tx, `k${at % 64}`)))
@@ -293,7 +293,7 @@ test('has room for 128 reads and writes, and a tx cannot be used afterwards', as
 })
 
 test.each<[string, string, (tx: Tx) => unknown]>([
-  ['BAD_REQUEST', '"k127"', (tx) => times(200, (at) => tx.delete(`k${at}`))],
+  ['BAD_REQUEST', '"k2047"', (tx) => times(2_100, (at) => tx.delete(`k${at}`))],
   ['BAD_REQUEST', 'still reading "bob"', (tx) => void tx.get('bob')],
   ['BAD_REQUEST', '"bob" is 5', (tx) => tx.put('bob', 5 as never)],
   ['BAD_REQUEST', '"ifAbsent"', (tx) => tx.put('bob', '', { ifAbsent: true } as never)],

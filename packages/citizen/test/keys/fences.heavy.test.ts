@@ -116,8 +116,8 @@ test('a write of several decrees stops where its lock ends', async () => {
   expect((await soon(ada.page({ prefix: 'k/' }))).entries).toHaveLength(1)
 })
 
-test('update keeps a lease if it is told to, and warns once if it drops one untold', async () => {
-  const { ada, bob, soon } = await twoPrograms()
+test('at level 9, update keeps a lease if it is told to, and warns once if it drops one untold', async () => {
+  const { ada, bob, soon } = await twoPrograms({}, { holdLevel: 9 })
   const [first, lease] = await soon(Promise.all([ada.lease(), bob.lease()]))
   await soon(ada.put('a', '1', { lease: first }))
   const overtaken = async (old: string | null) => {

@@ -73,7 +73,7 @@ async function setUp() {
 }
 
 const each = (names: readonly string[], outcome: unknown) => Object.fromEntries(names.map((name) => [name, outcome]))
-const [BINDING, REFUSING] = [Object.keys(WRITES).slice(0, 8), Object.keys(WRITES).slice(8, 13)]
+const [BINDING, REFUSING] = [Object.keys(WRITES).slice(0, 8), Object.keys(WRITES).slice(8)]
 
 test.each(['itself', 'a copy'])('a lease binds the key or is refused: %s', async (form) => {
   const { ada, soon, tryAll } = await setUp()
@@ -81,10 +81,8 @@ test.each(['itself', 'a copy'])('a lease binds the key or is refused: %s', async
   expect(await tryAll(WRITES, form === 'itself' ? lease : { ...lease, deadlineMs: 5_000 })).toEqual({
     ...each(BINDING, { lease: lease.id }),
     ...each(REFUSING, 'BAD_REQUEST'),
-    // Their steps name their own leases, so it may be meant for its signal. They warn as of `{ lease }`.
-    ...each(['transact', 'atomically'], {}),
   })
-  expect(warn).toHaveBeenCalledTimes(form === 'itself' ? 2 : 0)
+  expect(warn).not.toHaveBeenCalled()
 })
 
 test('an object of the program with an id and a ttlMs is not taken for a lease', async () => {

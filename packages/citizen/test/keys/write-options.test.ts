@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expectWarnings } from '../../../../testing/warnings.js'
 import { termsOf, WRITE_OPTIONS, type WriteCall } from '../../src/keys/write-options.js'
 
 test('the reference has the table of the code', () => {
@@ -19,7 +18,14 @@ test.each<[WriteCall, string, string]>([
   ['putAll', 'lease', 'put(key, value, { lease })'],
   ['transact', 'ttlMs', '{ put: key, value, ttlMs }'],
   ['atomically', 'lease', 'tx.put(key, value, { lease })'],
-])('%s drops %s, and its warning names the form that works', (call, option, form) => {
-  expect(termsOf(call, { [option]: 1_000 }).lifetime).toEqual({ kind: 'permanent' })
-  expect(expectWarnings('PAXON_IGNORED_OPTION')[0]).toContain(form)
+  ['transact', 'lease', '{ put: key, value, lease }'],
+  ['atomically', 'ttlMs', 'tx.put(key, value, { ttlMs })'],
+])('%s refuses %s, and names the form that works', (call, option, form) => {
+  const refusal = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringContaining(form) }
+  expect(() => termsOf(call, { [option]: 1_000 })).toThrow(expect.objectContaining(refusal))
+})
+
+test('a time to live beside a lease is refused', () => {
+  expect(() => termsOf('put', { lease: 1, ttlMs: 1_000 })).toThrow('without the lease')
+  expect(() => termsOf('the second argument of cas', { ttlMs: 1_000 }, 1)).toThrow('without the lease')
 })

@@ -11,6 +11,9 @@ import {
 } from '../../../../testing/citizen/consumers.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 
+/** A transaction then has 128 steps, which few changes exceed. */
+const AT_LEVEL_9 = { holdLevel: 9 }
+
 test('the first call begins at the present, and a holder that wakes up handles nothing again', async () => {
   const { island, bob, soon, consume, cut, mend, pause, comesTo, read } = await setUp()
   await soon(bob.putAll(orders(3)))
@@ -50,7 +53,7 @@ test.each(['lock', 'cursor'])('a commit needs its %s', async (what) => {
 })
 
 test('a decree that exceeds a transaction is split, and another instance goes on within it', async () => {
-  const { island, bob, soon, consume, storeCursor, read } = await setUp()
+  const { island, bob, soon, consume, storeCursor, read } = await setUp(AT_LEVEL_9)
   await soon(bob.putAll(orders(300)))
   await storeCursor()
   const failing = consume(async (changes, tx) => {
@@ -86,7 +89,7 @@ test('the changes of a decree that fits stay together, and large results are div
 })
 
 test.each<[string, Handle]>([
-  ['too many writes for one change', (_, tx) => orders(126).map(([key]) => tx.put(`done/${key}`, ''))],
+  ['too many writes for one change', (_, tx) => orders(2_046).map(([key]) => tx.put(`done/${key}`, ''))],
   ['a write within the prefix', (_, tx) => tx.delete('o/0')],
   ['a write of the cursor', (_, tx) => tx.put('c', '')],
 ])('%s rejects the call, and leaves the cursor', async (_, handle) => {
@@ -215,7 +218,7 @@ describe('a batch that is too large', () => {
     ['swallows', undefined],
     ['wraps', wrap],
   ])('never commits, although the handler %s the error', async (_, caught) => {
-    const { island, bob, soon, consume, storeCursor } = await setUp()
+    const { island, bob, soon, consume, storeCursor } = await setUp(AT_LEVEL_9)
     await storeCursor()
     await soon(bob.transact(inOneDecree(orders(100))))
     const ended = jest.fn()
@@ -249,7 +252,7 @@ describe('a batch that is too large', () => {
     const { bob, soon, consume, storeCursor, read } = await setUp()
     await storeCursor()
     await soon(bob.put('o/1', ''))
-    const handle = catching((_, tx) => orders(126).map(([key]) => tx.put(`done/${key}`, '')))
+    const handle = catching((_, tx) => orders(2_046).map(([key]) => tx.put(`done/${key}`, '')))
     await expect(soon(consume(handle, { onError() {} }))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
     expect(await read('done/o/0')).toBeNull()
   })
@@ -452,8 +455,8 @@ test('the errors of its transaction name consume, and the limit that a handler h
   const { bob, soon, consume, storeCursor } = await setUp()
   await storeCursor()
   await soon(bob.put('o/1', ''))
-  const handle = jest.fn((_, tx: Tx) => orders(126).map(([key]) => tx.put(`done/${key}`, '')))
-  await expect(soon(consume(handle, { onError() {} }))).rejects.toThrow(/consume.*125/)
+  const handle = jest.fn((_, tx: Tx) => orders(2_046).map(([key]) => tx.put(`done/${key}`, '')))
+  await expect(soon(consume(handle, { onError() {} }))).rejects.toThrow(/consume.*2045/)
   expect(() => handle.mock.calls[0]?.[1].put('late', '')).toThrow(/of consume.*await/)
 })
 

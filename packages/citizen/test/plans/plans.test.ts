@@ -1,4 +1,4 @@
-import { TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { SHORT_TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.js'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
@@ -11,7 +11,7 @@ const sizes = (changes: readonly PlannedChange[], unchanged = 0) =>
 test('a plan is one decree while it fits, and checks the unchanged keys that fit beside it', () => {
   expect(sizes([], 5)).toEqual([])
   expect(sizes(many(2), 5)).toEqual([[2, 7]])
-  expect(sizes(many(2), 500)).toEqual([[2, TRANSACTION_SIZE_MAX - 2]])
+  expect(sizes(many(2), 500)).toEqual([[2, SHORT_TRANSACTION_SIZE_MAX - 2]])
   expect(sizes(many(64), 5)).toEqual([[64, 64]])
   expect(sizes(many(65), 5)).toEqual([
     [64, 64],

@@ -14,6 +14,7 @@ import {
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
+  TTL_BALLOT_LEVEL,
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law, Restoring } from '../law.js'
@@ -537,6 +538,7 @@ export class LawExecutor {
     if (this.featureLevel < DATES_LEVEL && envelopeAt(decree) > 0) return UNREADABLE
     const envelope = decodeEnvelope(decree)
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
+    if (this.featureLevel < TTL_BALLOT_LEVEL && envelope.kind === 'decree' && envelope.ballot) return UNREADABLE
     if ('stamp' in envelope) {
       if (this.featureLevel < ACCOUNTS_LEVEL) return UNREADABLE
       if (!this.accounts.admits(envelope.stamp)) return { kind: 'stale' }
@@ -709,6 +711,7 @@ export class LawExecutor {
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
     if (this.terms.mode !== 'running') return { kind: 'paused' }
     if (session.isFullFor(petition.seq)) return FULL
+    if (petition.ballot !== undefined) this.rollHistory.writeWithTtl(petition.ballot)
     const answer = this.execute(petition.body, number, session)
     const answered: Answered = { kind: 'answered', number, bytes: answer }
     this.sessions.keep(session, petition.seq, answered)

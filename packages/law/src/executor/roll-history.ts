@@ -202,6 +202,18 @@ export class RollHistory {
     return which
   }
 
+  /**
+   * Records that a write with a TTL, proposed in `ballot`, is applied. If another ballot's sweeps drive the TTL clock,
+   * more of them may follow that were proposed before the write was even sent, and they would expire its key early. So
+   * that ballot is deposed, by recording the next higher one. If its president is still in office, it begins a new
+   * ballot, whose first sweep adds no time.
+   */
+  writeWithTtl(ballot: BallotNumber): void {
+    if (this.ballot === null || !this.hasSwept || !isBelow(ballot, this.ballot)) return
+    const [round, name, incarnation] = this.ballot
+    this.preside([round, name, incarnation + 1])
+  }
+
   /** Drops the rolls that govern no decree after `number`, the last one applied. */
   dropRollsUpTo(number: number): void {
     while ((this.rolls[1]?.from ?? Number.POSITIVE_INFINITY) <= number + 1) this.rolls.shift()

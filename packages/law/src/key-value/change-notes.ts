@@ -4,6 +4,7 @@ import { FIRST_LEVEL } from '../feature-level.js'
 import { type Operation, readOperation } from '../operations/operations.js'
 import { encodeJson } from '../plain-json.js'
 import type { Change, KeyChange } from './key-value-law.js'
+import { addTo } from './lists-by-key.js'
 
 /**
  * A note records which keys a decree changed, omitting what the decree itself shows. It is one of:
@@ -25,13 +26,13 @@ export function noteOf(changes: readonly Change[], operation: Operation | null):
   if (changes.length === 0) return NO_CHANGE_NOTE
   if (operation !== null && 'key' in operation) return AS_WRITTEN
   const steps = stepsOf(operation)
+  const putsOf = new Map<string, { readonly at: number; readonly value: string }[]>()
+  for (const [at, step] of steps.entries()) if ('put' in step) addTo(putsOf, step.put, { at, value: step.value })
   const items: Item[] = []
   for (const change of changes) {
     if (!('key' in change)) continue
     const { key, value } = change
-    const at =
-      value === null ? -1 : steps.findIndex((step) => 'put' in step && step.put === key && step.value === value)
-    items.push(at < 0 ? [key, value] : at)
+    items.push(putsOf.get(key)?.find((put) => put.value === value)?.at ?? [key, value])
   }
   return items.length === 0 ? NO_CHANGE_NOTE : encodeJson(items)
 }

@@ -1,6 +1,6 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined, PIECE_BYTES } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
+import { COUNTERS_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law, type Restoring } from '../law.js'
 import {
@@ -18,6 +18,7 @@ import { type Operation, type Put, readOperation, rowOfOperation } from '../oper
 import { type Question, readQuestion } from '../operations/questions.js'
 import {
   type EarlierPetitions,
+  isCounterCondition,
   type Transact,
   type TransactAnswer,
   type TransactIncrement,
@@ -26,7 +27,7 @@ import {
   withVersions,
 } from '../operations/transactions.js'
 import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
-import { incremented } from './counters.js'
+import { incremented, isWithinBounds } from './counters.js'
 import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { keyOf } from './key-order.js'
@@ -226,7 +227,9 @@ export class KeyValueLaw implements Law {
     const refusalOf = (user: Operation | TransactOperation) =>
       'lease' in user && !this.hasLease(user.lease, asker) ? leaseEnded(user.lease) : null
     if ('then' in operation) {
-      const steps = operation.if.every((condition) => this.holds(condition)) ? operation.then : operation.else
+      const ok = this.allHold(operation.if)
+      if (typeof ok === 'string') return ok
+      const steps = ok ? operation.then : operation.else
       return steps.map(refusalOf).find((refusal) => refusal !== null) ?? null
     }
     const refusal = refusalOf(operation)
@@ -375,30 +378,47 @@ export class KeyValueLaw implements Law {
     now: Moment,
     attaches: boolean,
   ): TransactAnswer | Reason {
-    const ok = conditions.every((condition) => this.holds(condition))
+    const ok = this.allHold(conditions)
+    if (typeof ok === 'string') return ok
+    const steps = ok ? then : otherwise
     const { units, bytes } = this
     const { totals } = this.prefixes
     const keys = this.entries.size
     const writtenBefore = this.written
     const written: Written[] = []
     this.written = written
-    const results = this.resultsOf(ok ? then : otherwise, now, attaches)
-    const refusal =
-      typeof results === 'string'
-        ? results
-        : ((this.entries.size > keys ? this.refusalForKeys(this.entries.size) : null) ??
-          this.prefixes.refusalSince(totals) ??
-          this.refusalForSize(units, this.units - units, bytes, this.bytes - bytes))
+    const results = this.resultsOf(steps, now, attaches)
+    const excess = () =>
+      (this.entries.size > keys ? this.refusalForKeys(this.entries.size) : null) ??
+      this.prefixes.refusalSince(totals) ??
+      this.refusalForSize(units, this.units - units, bytes, this.bytes - bytes)
+    // A counter that exists may always count, or a full prefix would stop a rate limit at 9 or 99. It has at most 17
+    // characters, so it exceeds a limit by little.
+    const onlyCounts =
+      this.level >= COUNTERS_LEVEL &&
+      this.entries.size === keys &&
+      steps.every((step) => 'increment' in step || 'get' in step)
+    const refusal = typeof results === 'string' ? results : onlyCounts ? null : excess()
     if (refusal !== null) this.undo(written)
     else writtenBefore?.push(...written)
     this.written = writtenBefore
     return refusal ?? { ok, results: typeof results === 'string' ? [] : results }
   }
 
-  private holds(condition: Transact['if'][number]): boolean {
+  /** Evaluates the conditions in order, up to the first that is false or compares a value that is not a counter. */
+  private allHold(conditions: Transact['if']): boolean | Reason {
+    for (const condition of conditions) {
+      const holds = this.holds(condition)
+      if (holds !== true) return holds
+    }
+    return true
+  }
+
+  private holds(condition: Transact['if'][number]): boolean | Reason {
     if ('after' in condition) return false
     if ('held' in condition) return this.leases.isHeld(condition.held, condition.token)
     const entry = this.entries.get(condition.key)
+    if (isCounterCondition(condition)) return isWithinBounds(condition, entry?.value)
     return 'is' in condition ? (entry?.value ?? null) === condition.is : entry?.version === condition.version
   }
 
@@ -413,11 +433,19 @@ export class KeyValueLaw implements Law {
     let answerBytes = 0
     for (const operation of operations) {
       if ('put' in operation) {
-        const { put: key, value, lease = 0, ttlMs, keepTtl } = operation
+        const { put: key, value, lease = 0, ttlMs, keepTtl, keepLease } = operation
         if (lease !== 0 && !this.leases.has(lease)) return leaseEnded(lease)
         const entry = this.entries.get(key)
         const endsAt = keepTtl ? endOf(entry) : this.endAfter(ttlMs, time)
-        this.write(key, entry, value, number, bytesOf(key, value, endsAt), lease, endsAt)
+        this.write(
+          key,
+          entry,
+          value,
+          number,
+          bytesOf(key, value, endsAt),
+          keepLease ? (entry?.lease ?? 0) : lease,
+          endsAt,
+        )
         results.push({ version: number })
       } else if ('increment' in operation) {
         const result = this.increment(operation, now)

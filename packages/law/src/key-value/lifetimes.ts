@@ -1,12 +1,13 @@
 import type { Operation } from '../operations/operations.js'
-import { type StepWrite, type TransactOperation, writesOfStep } from '../operations/transactions.js'
+import { type TransactOperation, writesOfStep } from '../operations/transactions.js'
+import { addTo } from './lists-by-key.js'
 
 // Works out whether a key has a lease or a TTL after a past change. The change history does not record that, so it is
 // derived from the decree.
 //
-// The decree alone is not always enough: `increment` and `keepTtl` inherit from the key's previous state, and either
-// branch of a transaction may have run. So each change gets an *effect*: a map from the key's previous lifetime to its
-// new one.
+// The decree alone is not always enough: `increment`, `keepTtl` and `keepLease` inherit from the key's previous state,
+// and either branch of a transaction may have run. So each change gets an *effect*: a map from the key's previous
+// lifetime to its new one.
 
 /** A key's lifetime: absent (`-`), permanent (`p`), with a lease (`l`), a TTL (`t`) or both (`b`), or unknown (`?`). */
 export type Life = '-' | 'p' | 'l' | 't' | 'b' | '?'
@@ -29,18 +30,30 @@ export const lifeOf = (hasLease: boolean, hasTtl: boolean): Life =>
 export function effectsOf(operation: Operation | null): (key: string, value: string) => Effect {
   if (operation === null) return () => '?'
   if (!('then' in operation)) return () => lifeOf('lease' in operation, false)
-  const branches = (operation.if.length === 0 ? [operation.then] : [operation.then, operation.else]).map((steps) =>
-    steps.map((step) => ({ step, writes: writesOfStep(step) })),
-  )
+  const branches = (operation.if.length === 0 ? [operation.then] : [operation.then, operation.else]).map(stepsReaching)
   return (key, value) => {
-    const reachesKey = ({ kind, name }: StepWrite) => (kind === 'key' ? key === name : key.startsWith(name))
-    const possible = branches
-      .map((steps) => steps.filter(({ writes }) => writes.some(reachesKey)).map(({ step }) => step))
-      .filter((steps) => mayLeave(steps.at(-1), value))
+    const possible = branches.map((stepsOf) => stepsOf(key)).filter((steps) => mayLeave(steps.at(-1), value))
     return effectBy((before) => {
       const [life = '?', ...others] = possible.map((steps) => steps.reduce(afterStep, before))
       return others.every((other) => other === life) ? life : '?'
     })
+  }
+}
+
+/**
+ * Returns a function that lists the steps that may change a key, in order. Steps are indexed by their key or prefix,
+ * since a search of all steps for each key would be quadratic.
+ */
+function stepsReaching(steps: readonly TransactOperation[]): (key: string) => TransactOperation[] {
+  const places = { key: new Map<string, number[]>(), prefix: new Map<string, number[]>() }
+  for (const [at, step] of steps.entries())
+    for (const { kind, name } of writesOfStep(step)) addTo(places[kind], name, at)
+  const lengths = [...new Set(Array.from(places.prefix.keys(), ({ length }) => length))]
+  return (key) => {
+    const byPrefix = lengths.flatMap(
+      (length) => (length <= key.length && places.prefix.get(key.slice(0, length))) || [],
+    )
+    return [...(places.key.get(key) ?? []), ...byPrefix].sort((a, b) => a - b).flatMap((at) => steps[at] ?? [])
   }
 }
 
@@ -65,8 +78,9 @@ const mayLeave = (last: TransactOperation | undefined, value: string): boolean =
  */
 function afterStep(before: Life, step: TransactOperation): Life {
   if ('put' in step) {
-    if (step.keepTtl && before === '?') return '?'
-    return lifeOf(step.lease !== undefined, step.keepTtl ? before === 't' || before === 'b' : step.ttlMs !== undefined)
+    if ((step.keepTtl || step.keepLease) && before === '?') return '?'
+    const hasLease = step.keepLease ? before === 'l' || before === 'b' : step.lease !== undefined
+    return lifeOf(hasLease, step.keepTtl ? before === 't' || before === 'b' : step.ttlMs !== undefined)
   }
   if ('increment' in step) return before === '-' ? lifeOf(false, step.ttlMs !== undefined) : before
   if ('delete' in step) return '-'

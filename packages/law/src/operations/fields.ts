@@ -1,6 +1,6 @@
 import { fillIn, isAttachedForm, jsonPartOf } from '../attached-texts.js'
 import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
-import { ATTACHED_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
+import { ATTACHED_LEVEL, LATEST_LEVEL, LONG_TRANSACTIONS_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 import { encodeJson, readPlainJson } from '../plain-json.js'
 
@@ -67,7 +67,7 @@ export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: st
 export function asPlainJson(bytes: Uint8Array): Uint8Array {
   const json = jsonPartOf(bytes)
   if (json.length >= bytes.length - 1) return json.length > 0 ? json : bytes
-  const fields = decodeUnlessCostly(bytes, ATTACHED_LEVEL, '')
+  const fields = decodeUnlessCostly(bytes, LATEST_LEVEL, '')
   return typeof fields === 'string' ? bytes : encodeJson(fields)
 }
 
@@ -76,8 +76,8 @@ function parseUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): F
   if (plain !== null) return plain
   const text = decodeUtf8(bytes) ?? ''
   // Limit the number of JSON values, so that parsing cannot block the priest. Below TRANSACTIONS_LEVEL a valid request
-  // has at most 4, so the limit can be low.
-  const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : 1_024
+  // has at most 4, so the limit can be low. From there on it is eight for each step of the longest transaction.
+  const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : level < LONG_TRANSACTIONS_LEVEL ? 1_024 : 16_384
   if (!isCostlyJson(bytes, valuesMax, text)) return parsed(text) ?? 'not a JSON object in UTF-8'
   return `${what}: its JSON is over ${SHORT_JSON_BYTES} bytes long and has more than ${valuesMax} values`
 }

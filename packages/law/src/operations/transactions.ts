@@ -1,5 +1,12 @@
-import { CHAINS_LEVEL, EXPIRY_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
-import { KEY_TTL_MS_MAX, TRANSACTION_SIZE_MAX } from '../limits.js'
+import {
+  CHAINS_LEVEL,
+  COUNTERS_LEVEL,
+  EXPIRY_LEVEL,
+  KEPT_LEASE_LEVEL,
+  LONG_TRANSACTIONS_LEVEL,
+  TRANSACTIONS_LEVEL,
+} from '../feature-level.js'
+import { KEY_TTL_MS_MAX, SHORT_TRANSACTION_SIZE_MAX, TRANSACTION_SIZE_MAX } from '../limits.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -24,14 +31,30 @@ export const TRANSACT_LEVELS = {
   transact: TRANSACTIONS_LEVEL,
   transact2: EXPIRY_LEVEL,
   transact3: CHAINS_LEVEL,
+  transact4: COUNTERS_LEVEL,
 } as const
 type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
 
-/** A condition of a transaction: a key has this value (null for none) or version, or a lock is held with this token. */
+/**
+ * A condition of a transaction: a key has this value (null for none) or version, a counter is within bounds, or a lock
+ * is held with this token.
+ */
 export type Condition =
   | { readonly key: string; readonly is: string | null }
   | { readonly key: string; readonly version: number }
+  | CounterCondition
   | { readonly held: string; readonly token: number }
+
+/**
+ * A condition that a counter is less than `below`, greater than `above`, or both. A missing key counts as 0. If the
+ * value is not a whole number, the transaction is refused. It needs feature level 10.
+ */
+export type CounterCondition =
+  | { readonly key: string; readonly below: number; readonly above?: number | undefined }
+  | { readonly key: string; readonly above: number; readonly below?: number | undefined }
+
+export const isCounterCondition = (condition: Transact['if'][number]): condition is CounterCondition =>
+  'below' in condition || 'above' in condition
 
 /**
  * A condition that the key was last written by an earlier petition of the same session, the one with sequence number
@@ -67,6 +90,8 @@ export interface TransactPut {
   readonly ttlMs?: number
   /** Keeps the key's current expiry time. */
   readonly keepTtl?: true
+  /** Keeps the key's current lease, whoever owns it. Without `lease` or `keepLease`, the put removes that lease. */
+  readonly keepLease?: true
 }
 
 /** Adds to a value that is a whole number. The key keeps its lease and its time to live. */
@@ -133,7 +158,13 @@ export interface StepRow<T, Name = keyof T> extends Row<T> {
 export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } = {
   put: {
     level: TRANSACTIONS_LEVEL,
-    fields: { value: TRANSACTIONS_LEVEL, lease: TRANSACTIONS_LEVEL, ttlMs: EXPIRY_LEVEL, keepTtl: EXPIRY_LEVEL },
+    fields: {
+      value: TRANSACTIONS_LEVEL,
+      lease: TRANSACTIONS_LEVEL,
+      ttlMs: EXPIRY_LEVEL,
+      keepTtl: EXPIRY_LEVEL,
+      keepLease: KEPT_LEASE_LEVEL,
+    },
     read: putOf,
     accesses: (step) => writes('the key', step.put),
     text: (step) => `put ${step.put} ${step.value}`,
@@ -178,13 +209,17 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
 
 function putOf(
   put: string,
-  { value, lease, ttlMs, keepTtl }: Fields<TransactPut>,
+  { value, lease, ttlMs, keepTtl, keepLease }: Fields<TransactPut>,
   level: number,
 ): TransactPut | Reason {
   if (!isValue(value)) return BAD_VALUE
   if (lease !== undefined && !isVersion(lease)) return BAD_LEASE
   const step = lease === undefined ? { put, value } : { put, value, lease }
   if (level < EXPIRY_LEVEL) return step
+  if (level >= KEPT_LEASE_LEVEL && keepLease !== undefined) {
+    if (keepLease !== true || lease !== undefined) return BAD_KEEP_LEASE
+    Object.assign(step, { keepLease })
+  }
   if (keepTtl === undefined) return isTtl(ttlMs) ? Object.assign(step, { ttlMs }) : step
   return keepTtl === true && ttlMs === undefined ? Object.assign(step, { keepTtl } as const) : BAD_KEEP
 }
@@ -200,6 +235,8 @@ const BAD_OPERATION = 'it has not exactly one of "put", "delete", "deletePrefix"
 const BAD_BY = '"by" is not a whole number between -(2^53 - 1) and 2^53 - 1'
 const BAD_TTL = `"ttlMs" is not a whole number from 1 to ${KEY_TTL_MS_MAX}`
 const BAD_KEEP = '"keepTtl" is true or left out, and does not go with "ttlMs"'
+const BAD_KEEP_LEASE = '"keepLease" is true or left out, and does not go with "lease"'
+const BAD_BOUND = '"below" and "above" are whole numbers, and go with none of "is", "version", "after" and "held"'
 
 export const STEP_NAMES = namesOf(STEPS)
 
@@ -229,32 +266,37 @@ export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }:
 ]
 
 /**
- * The step names and fields that need a higher feature level than the first transactions, such as `increment` and
- * `ttlMs`, each with its level.
+ * The fields of conditions and steps that need a higher feature level than the first transactions, such as `increment`
+ * and `ttlMs`, each with its level.
  */
-const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
-  const { level, fields } = STEPS[name]
-  const later = Object.entries<number>(fields).filter(([, since]) => since > level)
-  return level > TRANSACTIONS_LEVEL ? [[name, level] as const, ...later] : later
-})
+const LATER_FIELDS = [
+  ...Object.entries({ after: CHAINS_LEVEL, below: COUNTERS_LEVEL, above: COUNTERS_LEVEL }),
+  ...STEP_NAMES.flatMap((name) => {
+    const { level, fields } = STEPS[name]
+    const later = Object.entries<number>(fields).filter(([, since]) => since > level)
+    return level > TRANSACTIONS_LEVEL ? [[name, level] as const, ...later] : later
+  }),
+]
 export const TRANSACT_OPS = namesOf(TRANSACT_LEVELS)
 
 /**
- * Returns the oldest of `transact`, `transact2` and `transact3` that supports this transaction, so that older releases
- * can apply it where possible.
- * @param least the feature level that its conditions need
+ * Returns the oldest operation that supports this transaction, so that it works at the lowest possible feature level.
+ * The transaction is not validated yet.
  */
-export function opFor(
-  { then, else: otherwise }: Omit<Transaction, 'if'>,
-  least: TransactLevel = TRANSACTIONS_LEVEL,
-): Transact['op'] {
-  let level: number = least
-  for (const steps of [then, otherwise])
-    for (const step of Array.isArray(steps) ? steps : [])
-      for (const [field, since] of LATER_FIELDS)
-        if (since > level && fieldsOf<Record<string, unknown>>(step)?.[field] !== undefined) level = since
+export function opFor({ if: given, then, else: otherwise }: Fields<Transaction>): Transact['op'] {
+  const [conditions, steps] = [itemsOf(given), [...itemsOf(then), ...itemsOf(otherwise)]]
+  let level = conditions.length + steps.length > SHORT_TRANSACTION_SIZE_MAX ? LONG_TRANSACTIONS_LEVEL : 0
+  for (const item of [...conditions, ...steps])
+    for (const [field, since] of LATER_FIELDS)
+      if (since > level && fieldsOf<Record<string, unknown>>(item)?.[field] !== undefined) level = since
   return TRANSACT_OPS.reduce((oldest, op) => (TRANSACT_LEVELS[oldest] < level ? op : oldest))
 }
+
+const itemsOf = (list: unknown): readonly unknown[] => (Array.isArray(list) ? list : [])
+
+/** The most conditions and operations that a transaction may have together at a feature level. */
+export const transactionSizeMax = (level: number): number =>
+  level < LONG_TRANSACTIONS_LEVEL ? SHORT_TRANSACTION_SIZE_MAX : TRANSACTION_SIZE_MAX
 
 export function transactionOf(
   op: Transact['op'],
@@ -262,10 +304,11 @@ export function transactionOf(
 ): Transact | Reason {
   if (!Array.isArray(conditions) || !Array.isArray(then) || !Array.isArray(otherwise)) return BAD_LISTS
   const size = conditions.length + then.length + otherwise.length
-  if (size > TRANSACTION_SIZE_MAX)
-    return `the transaction has ${size} conditions and operations, and may have ${TRANSACTION_SIZE_MAX}`
-  const readStep = (fields: Fields<TransactOperation>) => stepOf(fields, TRANSACT_LEVELS[op])
-  const ifs = readAll('if', conditions, TRANSACT_LEVELS[op] < CHAINS_LEVEL ? conditionOf : anyConditionOf)
+  const level = TRANSACT_LEVELS[op]
+  const sizeMax = transactionSizeMax(level)
+  if (size > sizeMax) return `the transaction has ${size} conditions and operations, and may have ${sizeMax}`
+  const readStep = (fields: Fields<TransactOperation>) => stepOf(fields, level)
+  const ifs = readAll<Transact['if'][number]>('if', conditions, (fields) => anyConditionOf(fields, level))
   if (typeof ifs === 'string') return ifs
   const thens = readAll('then', then, readStep)
   if (typeof thens === 'string') return thens
@@ -297,11 +340,19 @@ function conditionOf({ key, is, version, held, token }: Fields<Condition>): Cond
   return is === undefined && isVersion(version) ? { key, version } : BAD_CONDITION
 }
 
-function anyConditionOf(fields: Fields<Condition | ChainCondition>): Condition | ChainCondition | Reason {
-  const { key, after, is, version, held } = fields
-  if (after === undefined) return conditionOf(fields)
+function anyConditionOf(
+  fields: Fields<Condition | ChainCondition>,
+  level: number,
+): Condition | ChainCondition | Reason {
+  const { key, after, is, version, held, below, above } = fields
+  const compares = level >= COUNTERS_LEVEL && (below !== undefined || above !== undefined)
+  if (!compares && (level < CHAINS_LEVEL || after === undefined)) return conditionOf(fields)
   if (!isKey(key)) return BAD_KEY
-  return isWhole(after) && [is, version, held].every((other) => other === undefined) ? { key, after } : BAD_AFTER
+  const isAlone = [is, version, held].every((other) => other === undefined)
+  if (!compares) return isWhole(after) && isAlone ? { key, after } : BAD_AFTER
+  const bounds = Object.entries({ below, above }).filter(([, bound]) => bound !== undefined)
+  if (!isAlone || after !== undefined || !bounds.every(([, bound]) => Number.isSafeInteger(bound))) return BAD_BOUND
+  return { key, ...Object.fromEntries(bounds) } as CounterCondition
 }
 
 function stepOf(fields: Fields<TransactOperation>, level: number): TransactOperation | Reason {

@@ -110,7 +110,3 @@ test.each([
 ])('%s is refused', (body) => {
   expect(setUp().petition(1, bytesOf(body))).toHaveProperty('refused')
 })
-
-test("a program's own transaction cannot have the condition", () => {
-  expect(() => transactBody({ if: [{ key: 'k', after: 1 } as never], then: [] })).toThrow(RangeError)
-})

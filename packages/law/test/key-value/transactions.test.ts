@@ -121,13 +121,10 @@ test('`held` compares the lock and the token', () => {
   expect(write('l', store.number - 1)).toMatchObject({ ok: true })
 })
 
-const many = (count: number) => Array.from({ length: count }, () => ({ get: 'k' }))
-
 test.each<[object, string | RegExp]>([
   [{}, /^a transaction has "then"/],
   [{ then: {} }, /^a transaction has "then"/],
   [{ then: [], else: null }, /^a transaction has "then"/],
-  [{ if: [{ key: 'a', is: '' }], then: many(100), else: many(28) }, /^the transaction has 129 .*may have 128$/],
   [{ then: [{ get: 'a' }, { get: '' }] }, /^"then" 2 of the transaction: the key/],
   [{ then: [{ get: 'a', put: 'b' }] }, /^"then" 1 .*exactly one/],
   [{ then: [null] }, /^"then" 1 .*exactly one/],

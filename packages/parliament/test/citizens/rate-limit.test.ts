@@ -1,16 +1,21 @@
 import type { Citizen } from '@paxon/citizen'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import type { HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 import { PaxonStore } from '../../src/entries/express-rate-limit.js'
 
-const withStore = (work: (store: PaxonStore, citizen: Citizen, island: Island) => Promise<void>) => async () => {
-  const island = await Island.founded('alpha')
-  const citizen = citizenOf(island, ['alpha'])
-  const store = new PaxonStore(citizen)
-  store.init({ windowMs: 60_000, limit: 5 })
-  await settled(island, work(store, citizen, island), 60_000).finally(() => citizen.close())
-}
+type Work = (store: PaxonStore, citizen: Citizen, island: Island) => Promise<void>
+
+const withStore =
+  (work: Work, ofPriest: HostOptions = {}) =>
+  async () => {
+    const island = await Island.foundedWith(ofPriest, 'alpha')
+    const citizen = citizenOf(island, ['alpha'])
+    const store = new PaxonStore(citizen)
+    store.init({ windowMs: 60_000, limit: 5 })
+    await settled(island, work(store, citizen, island), 60_000).finally(() => citizen.close())
+  }
 
 test(
   'hits are taken back as quickly as they are counted',
@@ -45,27 +50,47 @@ test(
 )
 
 test(
-  'a blocked client stays blocked in a full prefix',
+  'a client that has a counter is counted exactly in a full prefix',
   withStore(async (store, citizen) => {
-    await citizen.put('rate/ada', '9', { ttlMs: 60_000 })
-    await citizen.limitPrefix('rate/', 250)
-    expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
-    expectWarnings('PAXON_RATE_LIMIT')
+    store.init({ windowMs: 60_000, limit: 20 })
+    await store.increment('ada')
+    await citizen.limitPrefix('rate/', 1)
+    for (let totalHits = 2; totalHits <= 21; totalHits++)
+      expect(await store.increment('ada')).toMatchObject({ totalHits })
+    await store.decrement('ada')
+    expect(await store.increment('ada')).toMatchObject({ totalHits: 21 })
     await expect(store.increment('bob')).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
   }),
 )
 
 test(
-  'a client whose counter cannot grow to the limit is blocked until the prefix has room',
-  withStore(async (store, citizen) => {
-    await citizen.put('rate/ada', '8', { ttlMs: 60_000 })
-    await citizen.limitPrefix('rate/', 250)
-    store.init({ windowMs: 60_000, limit: 20 })
-    for (const totalHits of [9, 21, 21]) expect(await store.increment('ada')).toMatchObject({ totalHits })
-    expect(expectWarnings('PAXON_RATE_LIMIT')[0]).toContain('blocks')
-    await citizen.limitPrefix('rate/', 10_000)
-    expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
-  }),
+  'at level 9, a blocked client stays blocked in a full prefix',
+  withStore(
+    async (store, citizen) => {
+      await citizen.put('rate/ada', '9', { ttlMs: 60_000 })
+      await citizen.limitPrefix('rate/', 250)
+      expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
+      expectWarnings('PAXON_RATE_LIMIT')
+      await expect(store.increment('bob')).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
+    },
+    { holdLevel: 9 },
+  ),
+)
+
+test(
+  'at level 9, a client whose counter cannot grow to the limit is blocked until the prefix has room',
+  withStore(
+    async (store, citizen) => {
+      await citizen.put('rate/ada', '8', { ttlMs: 60_000 })
+      await citizen.limitPrefix('rate/', 250)
+      store.init({ windowMs: 60_000, limit: 20 })
+      for (const totalHits of [9, 21, 21]) expect(await store.increment('ada')).toMatchObject({ totalHits })
+      expect(expectWarnings('PAXON_RATE_LIMIT')[0]).toContain('blocks')
+      await citizen.limitPrefix('rate/', 10_000)
+      expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
+    },
+    { holdLevel: 9 },
+  ),
 )
 
 test(

@@ -114,7 +114,7 @@ test('the functions of update and atomically', async () => {
   island.delayMs = () => 1
   const [refusalOf, brief] = [(call: Promise<unknown>) => told(soon(call)), { deadlineMs: 500 }]
   expect(await refusalOf(ada.atomically(() => pause(600), brief))).toBe('BAD_REQUEST late-function')
-  const many = ada.atomically((tx) => orders(129).map(([key]) => tx.delete(key)))
+  const many = ada.atomically((tx) => orders(2_049).map(([key]) => tx.delete(key)))
   expect(await refusalOf(many)).toBe('BAD_REQUEST too-many-steps')
   const contended = ada.atomically((tx) => add(tx, 'n', 1).then(() => bob.increment('n')), brief)
   expect(await refusalOf(contended)).toBe('OVERLOADED conflict')

@@ -188,17 +188,24 @@ describe('the library', () => {
     await emptied()
   })
 
-  test('lets ttlMs have no effect where programs pass the options of their locks', async () => {
-    const warned = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  test('writes nothing if a call cannot honour its ttlMs or lease', async () => {
     const [ofLock, lease] = [{ ttlMs: 1, deadlineMs: 5_000 }, await answer(citizen.lease())]
-    await answer(citizen.cas('a', { ifAbsent: true, to: '' }, ofLock))
-    await answer(citizen.update('b', () => '', ofLock))
-    await answer(citizen.put('c', '', { ...ofLock, lease }))
-    await answer(citizen.cas('d', { ifAbsent: true, to: '', ttlMs: 1 }, { lease }))
-    await island.pass(300)
-    expect(keys()).toBe(4)
-    expect(await answer(citizen.get('c'))).toMatchObject({ lease: lease.id })
-    expect(warned).toHaveBeenCalledTimes(4)
+    const leased = { lease, deadlineMs: 5_000 }
+    const calls = [
+      citizen.cas('a', { ifAbsent: true, to: '' }, ofLock),
+      citizen.update('b', () => '', ofLock),
+      citizen.put('c', '', { ...ofLock, lease }),
+      citizen.cas('d', { ifAbsent: true, to: '', ttlMs: 1 }, { lease }),
+      citizen.increment('e', leased),
+      ...[ofLock, leased].flatMap((options) => [
+        citizen.putAll([['f', '']], options),
+        citizen.transact({ then: [{ put: 'g', value: '' }] }, options),
+        citizen.atomically((tx) => tx.put('h', ''), options),
+      ]),
+    ]
+    const refused = { status: 'rejected', reason: { code: 'BAD_REQUEST', outcome: 'none' } }
+    expect(await answer(Promise.allSettled(calls))).toMatchObject(calls.map(() => refused))
+    expect(keys()).toBe(0)
   })
 
   test('counts each of a thousand increments of one key once', async () => {

@@ -149,7 +149,7 @@ class Instance {
     this.maxBatch = chance.happens(0.6) ? Math.round(chance.logBetween(2, 10)) : undefined
     const catches = program.draws('catches everything', chance)
     this.atError = catches ? chance.pick(['swallows it', 'swallows it', 'wraps it'] as const) : 'passes it on'
-    this.copies = program.draws('writes too much', chance) ? chance.pick([2, 5, 10, 30]) : 0
+    this.copies = program.draws('writes too much', chance) ? chance.pick([2, 10, 30, 500]) : 0
     this.badEvery = program.draws('throws', chance) ? chance.integer(5, 50) : Number.POSITIVE_INFINITY
   }
 

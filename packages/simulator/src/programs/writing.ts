@@ -103,8 +103,11 @@ const atomically: Write = (program, chance, options, lock) => {
   const reads = Array.from({ length: chance.integer(1, 3) }, () => drawCell(chance))
   const [put, deleted] = [drawCell(chance), chance.happens(0.2) ? drawCell(chance) : null]
   const onlyReads = chance.happens(0.2)
-  // 130 exceeds a transaction's limit of 128 reads and writes.
-  const orders = program.draws('writes too much', chance) && chance.happens(0.1) ? 130 : chance.integer(0, 4)
+  // These exceed a transaction's limit on reads and writes at feature level 9, and at level 10.
+  const orders =
+    program.draws('writes too much', chance) && chance.happens(0.1)
+      ? chance.pick([130, 130, 2_050])
+      : chance.integer(0, 4)
   const catches = program.draws('catches everything', chance)
   const attempts: Attempt[] = []
   return program.call<string>('atomically', (call) => {
