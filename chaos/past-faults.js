@@ -326,8 +326,12 @@ export const PAST_FAULTS = [
     name: 'unfenced-write',
     fix: '5adff0f7',
     harm: 'wrong answer',
-    edit: ['packages/citizen/src/calls/send-queue.ts', 'else call.fences = this.#uncertain', ''],
-    test: ['packages/citizen/test/calls/fence.test.ts', 'cannot undo a later one'],
+    edit: [
+      'packages/citizen/src/calls/send-queue.ts',
+      'call.follows = this.session?.uncertain.latest ?? null',
+      'call.follows = null',
+    ],
+    test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'cannot undo a later one'],
   },
   // A release inside a release sent two unlocks, and the second made the client forget a later hold.
   {
@@ -462,7 +466,7 @@ export const PAST_FAULTS = [
     fix: '35ae4e91',
     harm: 'wrong answer',
     edit: ['packages/citizen/src/parts.ts', 'RELAYED in given', 'RELAYED in given || at !== given.at'],
-    test: ['packages/citizen/test/calls/fence.test.ts', 'embeds its priest fences like any other'],
+    test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'embeds its priest settles like any other'],
   },
   // After a new founding, `cas` bound its key to another client's lease with the same number.
   {

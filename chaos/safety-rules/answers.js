@@ -15,7 +15,7 @@ export const ANSWERS = [
   },
   {
     name: 'retry-applied-twice',
-    edit: ['packages/law/src/executor/sessions.ts', 'return this.answers.get(seq) ?? null', 'return null'],
+    edit: ['packages/law/src/executor/sessions.ts', "'acknowledged' : answer\n", "'acknowledged' : null\n"],
     test: ['packages/law/test/executor/law-executor.heavy.test.ts', 'a retry is carried out once'],
   },
   {
@@ -43,6 +43,30 @@ export const ANSWERS = [
     test: [RETRY_TEST, 'the last attempt was refused but an earlier one may have been forwarded'],
   },
   pastFault('unfenced-write'),
+  {
+    name: 'unsettled-release',
+    edit: ['packages/citizen/src/calls/send-queue.ts', ' || this.isHeld(call)) continue', ') continue'],
+    test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'a release that overtakes rate-limited writes'],
+  },
+  {
+    name: 'voiding-settles-later',
+    edit: ['packages/citizen/src/calls/uncertain-writes.ts', 'Math.max(this.#settledCount, count)', 'this.#count'],
+    test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'settles no write that has failed since it began'],
+  },
+  {
+    name: 'void-number-applied',
+    edit: ['packages/law/src/executor/law-executor.ts', 'voidedIn(petition.body)', '[]'],
+    test: ['packages/law/test/executor/voiding.test.ts', 'a void number is never applied'],
+  },
+  {
+    name: 'voiding-at-level-9',
+    edit: [
+      'packages/priest/src/requests/request-table.ts',
+      'asked.body.length > 0) return VOIDING_LEVEL',
+      'false) return 0',
+    ],
+    test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'refuses a list of numbers'],
+  },
   {
     name: 'rerun-after-unknown',
     edit: [

@@ -1,4 +1,4 @@
-import { encodeEnvelope, firstStateOf, isRenewal, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
+import { encodeEnvelope, firstStateOf, isRenewal, isVoiding, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
 import { type Connection, type Listener, MemoryNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
   CITIZEN_VERSIONS,
@@ -48,6 +48,10 @@ export class FakeParliament {
    */
   restore(old: FakeParliament): void {
     this.#book.restore(firstStateOf(old.#book.snapshot(), { number: 1.8e9 * 2 ** 21, seats: [] }).snapshot)
+  }
+
+  get level(): number {
+    return this.#book.level
   }
 
   /** Ends leases. */
@@ -108,7 +112,9 @@ export class FakeParliament {
       case 'ended':
         return errorReply(id, 'SESSION_ENDED')
       case 'acknowledged':
-        return errorReply(id, 'OUTCOME_UNKNOWN')
+        return request.type === 'petition' && isVoiding(request)
+          ? { type: 'answer', id, parliament: this.id, decree: this.number, by, body: new Uint8Array(0) }
+          : errorReply(id, 'OUTCOME_UNKNOWN')
       case 'full':
         return errorReply(id, 'SESSION_FULL')
       default:
@@ -217,6 +223,7 @@ export class FakePriest {
           name: this.name,
           president: this.president,
           priests: { ...this.priests },
+          level: this.parliament.level,
         }
       case 'session':
         return this.parliament.decree(request, this.name)

@@ -32,6 +32,8 @@ export const RELEASES_ROOM = 24
 export const UNCHAINED_MS = 60_000
 /** The maximum unanswered calls, queued or in flight. Further calls fail with OVERLOADED. */
 export const CALLS_MAX = 11_024
+/** The maximum bytes in the bodies and questions of those calls. A call that would exceed it fails with OVERLOADED. */
+export const CALL_BYTES_MAX = 256 * 1024 * 1024
 /**
  * Requests are batched into a frame until it reaches this size. One more request of the largest size still keeps the
  * frame below CITIZEN_FRAME_BYTES_MAX.

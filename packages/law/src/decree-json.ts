@@ -7,7 +7,7 @@ import {
   type Envelope,
   SESSION_ID_MIN,
 } from './executor/envelope.js'
-import { isFarewell } from './executor/sessions.js'
+import { isVoiding, voidedIn } from './executor/voiding.js'
 import { KEY_VALUE } from './law.js'
 import type { Fields } from './operations/fields.js'
 import { OPERATIONS, type Operation, readOperation } from './operations/operations.js'
@@ -54,6 +54,7 @@ export type BodyJson =
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'farewell' }
+  | { readonly op: 'void'; readonly seqs: readonly number[] }
   | { readonly op: 'forget'; readonly upTo: number }
   | { readonly op: 'presides'; readonly ballot: string }
   | { readonly op: 'sweep'; readonly ballot: string }
@@ -164,7 +165,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return 'key' in question ? { op: 'inquire', key: question.key } : { op: 'inquire', ...question }
     }
     case 'decree': {
-      if (isFarewell(envelope)) return { op: 'farewell' }
+      if (isVoiding(envelope))
+        return envelope.body.length === 0 ? { op: 'farewell' } : { op: 'void', seqs: voidedIn(envelope.body) }
       const operation = isKeyValue ? readOperation(envelope.body) : ''
       return typeof operation === 'string' ? { b64: base64(envelope.body) } : operation
     }
@@ -222,6 +224,7 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
   raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
   save: { shown: {}, text: () => 'save a snapshot' },
   farewell: { shown: {}, text: () => 'farewell' },
+  void: { shown: {}, text: ({ seqs }) => `void the writes ${JSON.stringify(seqs)} of a session` },
   forget: { shown: { upTo: 'number' }, text: ({ upTo }) => `forget the answers up to decree ${upTo}` },
   presides: { shown: { ballot: 'string' }, text: ({ ballot }) => `ballot ${ballot} presides` },
   sweep: { shown: { ballot: 'string' }, text: ({ ballot }) => `sweep keys that are due, in ballot ${ballot}` },

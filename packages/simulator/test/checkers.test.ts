@@ -321,7 +321,7 @@ describe('answers to citizens', () => {
   })
 
   it.each([
-    ['of its client, begun later', 'c1', 3, /decree 5, after the later write c1/],
+    ['of its client, begun later', 'c1', 3, /decree 5, after the later call c1/],
     ['of its client, begun meanwhile', 'c1', 1, /^$/],
     ['of another client', 'c2', 3, /^$/],
   ])('judge a write of unknown outcome that passes after a write %s', (_, by, began, why) => {

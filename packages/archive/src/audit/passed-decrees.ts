@@ -1,6 +1,7 @@
 import {
   type DecreeEnvelope,
   decodeEnvelope,
+  isVoiding,
   KeyValueLaw,
   type Law,
   LawExecutor,
@@ -120,11 +121,8 @@ export class PassedDecrees {
     if (this.sessions.size >= SESSIONS_MAX) this.sessions.beginGeneration()
   }
 
-  private checkPetition(
-    number: number,
-    { session: id, seq, acked, owner, body: bytes }: DecreeEnvelope,
-    hasEnded: boolean,
-  ): void {
+  private checkPetition(number: number, envelope: DecreeEnvelope, hasEnded: boolean): void {
+    const { session: id, seq, acked, owner, body: bytes } = envelope
     const isCarriedOut = this.law.last === number
     const body = decreeKey(bytes)
     const petition = `petition ${seq} of session ${id}`
@@ -145,7 +143,7 @@ export class PassedDecrees {
     if (before !== undefined) {
       const evidence = () => [`it is decree ${before.number}`, `and decree ${number}`]
       if (isCarriedOut) find(`was carried out twice, as decrees ${before.number} and ${number}`, evidence)
-      else if (before.body !== body)
+      else if (before.body !== body && !isVoiding(envelope))
         find(`has other content in decree ${number} than in decree ${before.number}`, evidence)
     } else if (isCarriedOut && seq <= session.acked)
       find(`was carried out as decree ${number}, though its citizen had acknowledged an answer before`)

@@ -21,9 +21,9 @@ export interface CallEvent {
 const starts = diagnosticsChannel('paxon:call:start')
 const ends = diagnosticsChannel('paxon:call:end')
 
-/** Publishes a call's start. @returns null without subscribers, and for internal calls that open a session */
-export function callStarted(kind: CallEvent['kind'] | 'session'): CallEvent | null {
-  if (!(starts.hasSubscribers || ends.hasSubscribers) || kind === 'session') return null
+/** Publishes a call's start. @returns null without subscribers, and for the library's own calls about sessions */
+export function callStarted(kind: CallEvent['kind'] | 'session' | 'void'): CallEvent | null {
+  if (!(starts.hasSubscribers || ends.hasSubscribers) || kind === 'session' || kind === 'void') return null
   const event: CallEvent = { kind, decree: null, priest: null, attempts: 0, code: null }
   starts.publish(event)
   return event

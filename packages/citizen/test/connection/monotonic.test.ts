@@ -145,7 +145,7 @@ describe('a citizen never mixes up two parliaments', () => {
     const put = citizen.put('a', '2')
     expect(await failure(world, put)).toEqual({ code: 'WRONG_PARLIAMENT', outcome: 'unknown' })
     alpha.script = (request) => alpha.answer(request)
-    expect(await world.until(citizen.get('a'))).toMatchObject({ decree: 3, value: '2' })
+    expect(await world.until(citizen.get('a'))).toMatchObject({ decree: 4, value: '2' })
     expect(alpha.met).toBe(2)
   })
 

@@ -344,7 +344,7 @@ test('a lock that is granted after its caller had given up becomes free again', 
   const honest = alpha.script
   const kept: (() => void)[] = []
   // The request for the lock arrives, but is only carried out long after its caller has given up. An older write has no
-  // answer yet, so the parliament cannot know that the request is outdated.
+  // answer yet, so at feature level 9 the parliament cannot know that the request is outdated.
   alpha.script = (request, priest, connection) => {
     if (request.type !== 'petition') return honest(request, priest, connection)
     const body = Buffer.from(request.body)
@@ -353,7 +353,7 @@ test('a lock that is granted after its caller had given up becomes free again', 
     kept.push(() => honest(request, priest, connection))
     return null
   }
-  ada.put('slow', '1', { deadlineMs: 60_000 }).catch(() => {})
+  ada.put('slow', '1', { deadlineMs: 2_000 }).catch(() => {})
   expect(await failure(world, ada.acquire('l', { deadlineMs: 500 }))).toEqual({
     code: 'OUTCOME_UNKNOWN',
     outcome: 'unknown',

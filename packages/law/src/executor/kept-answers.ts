@@ -1,4 +1,4 @@
-import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
+import { INTEGER_BYTES, joined, readInteger, writeInteger } from '../encoding.js'
 
 /**
  * The law's answer to a petition, and the number of the decree that applied it. For a retry, that is the decree of the
@@ -23,6 +23,9 @@ const HEAD_BYTES = 3 * INTEGER_BYTES
 /** A new buffer's spare capacity is this many bytes plus a quarter of its contents. */
 const SPARE_BYTES = 512
 
+/** The decree number in the record of a petition that was voided before it was applied. No decree has it. */
+export const VOID = 0
+
 const NO_BYTES = new Uint8Array(0)
 
 /**
@@ -32,7 +35,7 @@ const NO_BYTES = new Uint8Array(0)
  * the heap. Written bytes are never modified, so a snapshot can read them while later decrees are applied.
  */
 export class KeptAnswers {
-  private buffer = NO_BYTES
+  private buffer: Uint8Array = NO_BYTES
   /** The records occupy `buffer` from offset `from` up to `to`. */
   private from = 0
   private to = 0
@@ -83,6 +86,31 @@ export class KeptAnswers {
   }
 
   /**
+   * Adds a `VOID` record for each of `seqs` that is above `acked` and has no record. The buffer is copied only once.
+   * @returns false if that would make more than `sizeMax` records, in which case none is added
+   */
+  void(seqs: readonly number[], sizeMax: number): boolean {
+    const records = new Map<number, Uint8Array>()
+    for (let at = this.from; at < this.to; at = this.endOf(at))
+      records.set(readInteger(this.buffer, at), this.buffer.subarray(at, this.endOf(at)))
+    for (const seq of seqs) {
+      if (seq <= this.ackedTo || records.has(seq)) continue
+      // The other fields stay 0: the number `VOID`, and the length of the answer.
+      const record = new Uint8Array(HEAD_BYTES)
+      writeInteger(record, 0, seq)
+      records.set(seq, record)
+    }
+    if (records.size > sizeMax) return false
+    if (records.size === this.count) return true
+    this.buffer = joined([...records].sort(([a], [b]) => a - b).map(([, record]) => record))
+    this.from = 0
+    this.to = this.buffer.length
+    this.count = records.size
+    this.lastSeq = Math.max(...records.keys())
+    return true
+  }
+
+  /**
    * Drops the answers up to sequence number `upTo`. A late or retried petition may carry an outdated `upTo`, which is
    * ignored.
    */
@@ -98,12 +126,12 @@ export class KeptAnswers {
 
   /**
    * Returns the seq to acknowledge in order to drop the answers given by decrees up to `decree`. Stops at the first
-   * answer from a later decree.
+   * answer from a later decree. A void number does not count, since an older petition may still be open.
    */
   answeredBy(decree: number): number {
     let seq = this.ackedTo
     for (let at = this.from; at < this.to && readInteger(this.buffer, at + NUMBER_AT) <= decree; at = this.endOf(at))
-      seq = readInteger(this.buffer, at)
+      if (readInteger(this.buffer, at + NUMBER_AT) !== VOID) seq = readInteger(this.buffer, at)
     return seq
   }
 

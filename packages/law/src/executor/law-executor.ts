@@ -15,6 +15,7 @@ import {
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
   TTL_BALLOT_LEVEL,
+  VOIDING_LEVEL,
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law, Restoring } from '../law.js'
@@ -47,6 +48,7 @@ import {
 import { type Answered, type Session, Sessions } from './sessions.js'
 import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.js'
 import { errorOf, isPromise } from './users-code.js'
+import { isVoiding, voidedIn } from './voiding.js'
 
 /** The result of a question for which the law threw, or did not return bytes. The state is unchanged. */
 export interface Unanswered {
@@ -707,6 +709,8 @@ export class LawExecutor {
     const session = this.sessions.use(petition.session, petition.owner)
     if (session === undefined) return ENDED
     this.sessions.acknowledge(session, petition.acked)
+    if (this.featureLevel >= VOIDING_LEVEL && isVoiding(petition))
+      return this.sessions.void(session, voidedIn(petition.body)) ? ACKNOWLEDGED : FULL
     const before = session.answerToRetry(petition.seq)
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
     if (this.terms.mode !== 'running') return { kind: 'paused' }

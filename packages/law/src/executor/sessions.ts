@@ -1,6 +1,5 @@
 import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.js'
-import type { DecreeEnvelope } from './envelope.js'
-import { type Answered, KeptAnswers } from './kept-answers.js'
+import { type Answered, KeptAnswers, VOID } from './kept-answers.js'
 import { isOwner } from './owner.js'
 
 export type { Answered }
@@ -29,13 +28,6 @@ export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
  */
 export const OWNER_FOLLOWS = 0
 
-/**
- * Whether this is the empty petition that a citizen sends when it closes. It acknowledges its own sequence number, so
- * even older releases just drop the session's answers and apply nothing.
- */
-export const isFarewell = ({ seq, acked, body }: Pick<DecreeEnvelope, 'seq' | 'acked' | 'body'>): boolean =>
-  seq === acked && body.length === 0
-
 /** The session of one citizen. */
 export class Session {
   /** A random id, or the number of the decree that opened the session (see `SESSION_ID_MIN`). */
@@ -55,18 +47,21 @@ export class Session {
 
   /**
    * Recognises a retry by its seq.
-   * @returns the answer to the first attempt, or `acknowledged` where it is no longer kept; null for a first attempt
+   * @returns the answer to the first attempt, or `acknowledged` where it is no longer kept or `seq` is void; null for a
+   * first attempt
    */
   answerToRetry(seq: number): Answered | 'acknowledged' | null {
     if (seq <= this.answers.acked) return 'acknowledged'
-    return this.answers.get(seq) ?? null
+    const answer = this.answers.get(seq) ?? null
+    return answer?.number === VOID ? 'acknowledged' : answer
   }
 
   /**
    * Returns the number of the decree that applied petition `seq`, or undefined if none has or its answer was dropped.
    */
   decreeOf(seq: number): number | undefined {
-    return this.answers.get(seq)?.number
+    const number = this.answers.get(seq)?.number
+    return number === VOID ? undefined : number
   }
 
   /**
@@ -148,10 +143,25 @@ export class Sessions {
    * the total exceeds `ANSWERS_BYTES_MAX`.
    */
   keep(session: Session, seq: number, answer: Answered): void {
-    const { answers } = session
-    const before = answers.bytes
-    answers.set(seq, answer)
-    this.bytes += answers.bytes - before
+    const before = session.answers.bytes
+    session.answers.set(seq, answer)
+    this.grown(session, before)
+  }
+
+  /**
+   * Voids those of `seqs` that were neither applied nor acknowledged. Each takes the slot that its answer would have
+   * taken, so a client that keeps to `UNACKED_ANSWERS_MAX` always has room, whatever the size of its answers.
+   * @returns false if there is no room, in which case nothing is void
+   */
+  void(session: Session, seqs: readonly number[]): boolean {
+    const before = session.answers.bytes
+    const hasRoom = session.answers.void(seqs, UNACKED_ANSWERS_MAX)
+    this.grown(session, before)
+    return hasRoom
+  }
+
+  private grown(session: Session, bytesBefore: number): void {
+    this.bytes += session.answers.bytes - bytesBefore
     while (this.bytes > ANSWERS_BYTES_MAX && this.oldest !== null && this.oldest !== session) this.end(this.oldest)
   }
 

@@ -1,4 +1,4 @@
-import { decodeEnvelope, isFarewell } from '@paxon/law'
+import { decodeEnvelope, isVoiding } from '@paxon/law'
 import { LogLimit } from '@paxon/messenger'
 import {
   type Ballot,
@@ -229,7 +229,7 @@ export class PassedLog {
     if (isOliveDay(decree)) return 'olive-day'
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind !== 'decree') return envelope?.kind ?? 'unreadable'
-    if (isFarewell(envelope)) return 'farewell'
+    if (isVoiding(envelope)) return envelope.body.length === 0 ? 'farewell' : 'void'
     return this.store?.nameOf(envelope.body) ?? 'write'
   }
 }

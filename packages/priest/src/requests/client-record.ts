@@ -1,4 +1,13 @@
-import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, STEP_NAMES, startsWith } from '@paxon/law'
+import {
+  BAD_KEY,
+  isRenewal,
+  isVoiding,
+  nameOfOperation,
+  readLeaseAnswer,
+  readQuestion,
+  STEP_NAMES,
+  startsWith,
+} from '@paxon/law'
 import type { MainSecret, ProvedSecret } from '@paxon/messenger'
 import {
   type CitizenReply,
@@ -113,8 +122,7 @@ export class ClientRecord {
   requested(request: Request, now: number, hasKeys: boolean): void {
     if (request.type === 'petition') {
       const { body } = request
-      // An empty petition only says that the client is closing, and is not a write.
-      if (body.length === 0) return
+      if (isVoiding(request)) return
       this.asked(now, body.length)
       if (!hasKeys) return
       const operation = body.length < LEASE_BODY_BYTES ? nameOfOperation(body) : undefined

@@ -2,7 +2,7 @@ import type { CitizenReply } from '@paxon/wire'
 import { LIMITED_PART, LimitedRoom } from '../rights/limited-room.js'
 import { mayBeRelease } from '../store/lease-rights.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
-import type { PendingRequest } from './request.js'
+import { type PendingRequest, voids } from './request.js'
 
 /** An account counts as rate-limited for this many ms after the president has refused one of its writes. */
 const LIMITED_MS = 1_000
@@ -56,7 +56,8 @@ export class LimitedForwards {
 }
 
 /**
- * Whether the president may exempt the request from the rate limit: it opens a session, or may release a lock or lease.
+ * Whether the president may exempt the request from the rate limit: it opens a session, voids writes, or may release a
+ * lock or lease.
  */
 const isSpared = ({ message: asked }: PendingRequest): boolean =>
-  asked.type === 'petition' ? mayBeRelease(asked.body) : asked.type === 'session'
+  asked.type === 'petition' ? voids(asked) || mayBeRelease(asked.body) : asked.type === 'session'

@@ -1,5 +1,5 @@
 import type { Decree, Tag } from '@paxon/synod'
-import type { PendingRequest } from './request.js'
+import { type PendingRequest, voids } from './request.js'
 
 interface OverdueDecree {
   readonly tag: Tag
@@ -7,8 +7,9 @@ interface OverdueDecree {
   readonly decree: Decree | null
 }
 
+/** A petition that voids others is no retry: it shares its number with a write, and with other such petitions. */
 const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
-  asked.type === 'petition' ? JSON.stringify([owner, asked.session, asked.seq]) : null
+  asked.type === 'petition' && !voids(asked) ? JSON.stringify([owner, asked.session, asked.seq]) : null
 
 /**
  * Remembers decrees that are still in flight although their petitions have timed out. When the citizen retries, the

@@ -23,6 +23,12 @@ export interface AccountLimitsOptions {
  */
 const SPARE_SESSION_MS = 1_000
 
+/**
+ * Petitions that void uncertain writes are exempt from the rate limit, since reads and releases wait for them. A client
+ * has one in flight. An account may have this many, so that it cannot flood the parliament with them.
+ */
+const SPARE_VOIDINGS_MAX = 16
+
 /** A token bucket that holds one second's allowance and may go negative. */
 class Bucket {
   private left = Number.POSITIVE_INFINITY
@@ -46,6 +52,8 @@ class Use {
   readonly bytes = new Bucket()
   /** Requests to release a lock or lease that were let through despite the rate limit, keyed by that lock or lease. */
   readonly releases = new Map<string, LimitedRequest>()
+  /** The voiding petitions that were let through despite the rate limit. */
+  voidings: LimitedRequest[] = []
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
 
@@ -62,7 +70,7 @@ export class AccountLimits {
    * Charges a request to its account. @returns an error instead if it exceeds a limit or its account version was
    * revoked
    */
-  charge(request: LimitedRequest): ParliamentError | null {
+  charge(request: LimitedRequest, isVoiding = false): ParliamentError | null {
     const { stamp, message } = request
     const accounts = this.options.accounts()
     // `stamp` is the account version that the client authenticated with. If it is newer than any we know, as can happen
@@ -75,6 +83,13 @@ export class AccountLimits {
     const use = this.uses.get(name) ?? this.newUse(name, accounts)
     const now = this.options.clock.now()
     const [isTooOften, isTooMuch] = [use.writes.isEmpty(rate, now), use.bytes.isEmpty(bandwidth, now)]
+    if (isVoiding && (isTooOften || isTooMuch)) {
+      use.voidings = use.voidings.filter(({ done }) => !done)
+      if (use.voidings.length < SPARE_VOIDINGS_MAX) {
+        use.voidings.push(request)
+        return null
+      }
+    }
     if ((isTooOften || isTooMuch) && !this.isSpared(request, account, use, now))
       return new ParliamentError(
         'OVERLOADED',

@@ -95,10 +95,12 @@ export class AnswerChecker {
     if (ended?.how.kind !== 'unknown' || number === undefined) return null
     const fence = calls.find((later) => {
       const how = later.ended?.how
-      const isLaterWrite = later.by === by && later.began > ended.at && !('level' in later.wish)
-      return isLaterWrite && how?.kind === 'answered' && how.reply.decree < number
+      const settles = !('level' in later.wish) || ['linearizable', 'decree'].includes(later.wish.level)
+      return (
+        settles && later.by === by && later.began > ended.at && how?.kind === 'answered' && how.reply.decree < number
+      )
     })
-    return fence === undefined ? null : `it is decree ${number}, after the later write ${callText(fence)}`
+    return fence === undefined ? null : `it is decree ${number}, after the later call ${callText(fence)}`
   }
 
   /** Describes how the reply differs from the state after its decree, or returns null. */

@@ -1,6 +1,6 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
-import { Call } from '../../../citizen/src/calls/call.js'
+import { SendQueue } from '../../../citizen/src/calls/send-queue.js'
 import { type Holder, KeyValueLaw } from '../../../law/src/index.js'
 import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
@@ -46,8 +46,8 @@ const hasty = (disk: SimulatedDisk): Disk =>
   })
 
 describe('a planted bug is found:', () => {
-  it('a write does not wait until it can fence one of unknown outcome', async () => {
-    jest.spyOn(Call.prototype, 'awaitsOlderIn').mockReturnValue(false)
+  it('a call does not wait until a write of unknown outcome is settled', async () => {
+    jest.spyOn(SendQueue.prototype, 'isHeld').mockReturnValue(false)
     // It takes concurrent writes with different deadlines, and a link between priests that stalls briefly.
     const changePlan = (plan: Plan): Plan => {
       const at = plan.priests.map(({ name }) => name)
@@ -55,7 +55,7 @@ describe('a planted bug is found:', () => {
       const citizens = plan.citizens.slice(0, 3).map((citizen) => ({ ...citizen, ...busy }))
       return { ...only({ cut: 300 })(plan), faultMs: [200, 600], citizens }
     }
-    expect((await firstFailure({ changePlan })).why).toMatch(/after the later write/)
+    expect((await firstFailure({ changePlan })).why).toMatch(/after the later call/)
   })
 
   it('a disk reports a sync before the data is durable, and the power fails', async () => {

@@ -1,0 +1,210 @@
+import type { Citizen } from '@paxon/citizen'
+import { type Law, voidingBody } from '@paxon/law'
+import { MemoryNetwork } from '@paxon/messenger'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+const NAMES = ['alpha', 'beta', 'gamma']
+const many = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i))
+const ignore = () => {}
+
+/** Aborts a write once it is sent, and expects an unknown outcome. */
+async function abortInFlight(island: Island, write: (options: { signal: AbortSignal }) => Promise<unknown>) {
+  const aborting = new AbortController()
+  const writing = write({ signal: aborting.signal }).catch((error) => error)
+  await Promise.resolve()
+  await Promise.resolve()
+  aborting.abort()
+  expect(await settled(island, writing)).toMatchObject({ outcome: 'unknown' })
+}
+
+/** A law of bytes for which every body counts, even an empty one. */
+function countingLaw(): Law {
+  let count = 0
+  return {
+    name: 'counting',
+    version: 1,
+    apply: () => Uint8Array.of(++count),
+    query: () => Uint8Array.of(count),
+    snapshot: () => Uint8Array.of(count),
+    restore: ([saved = 0]) => {
+      count = saved
+    },
+  }
+}
+
+describe.each([9, 10])('at level %i', (holdLevel) => {
+  test.each<[string, (citizen: Citizen) => Promise<string | null>]>([
+    ['get', async (citizen) => (await citizen.get('order')).value],
+    ['update', async (citizen) => (await citizen.update('order', () => 'open')).value],
+    ['atomically', (citizen) => citizen.atomically(async (tx) => (await tx.get('order')).value)],
+  ])('what %s reports stays true when a frozen priest thaws with the uncertain write', async (_, check) => {
+    for (const frozen of ['follower', 'president'] as const) {
+      const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+      await island.pass(1_500)
+      const host = island[frozen]
+      const citizen = citizenOf(island, [host.name, ...NAMES.filter((name) => name !== host.name)])
+      await settled(island, citizen.put('order', 'open'))
+      host.freeze()
+      island.clock.after(4_000, () => host.thaw())
+      const put = citizen.put('order', 'paid', { deadlineMs: 300 })
+      await expect(settled(island, put)).rejects.toMatchObject({ outcome: 'unknown' })
+      expect(await settled(island, check(citizen))).toBe('open')
+      await island.pass(6_000)
+      expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'open' })
+      citizen.close()
+    }
+  })
+
+  test('a law of bytes sees no voiding, also while it is paused', async () => {
+    const island = new Island(...NAMES)
+    island.god()
+    for (const name of NAMES) void island.host(name).start({ holdLevel, law: countingLaw() })
+    await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
+    await island.pass(1_500)
+    const { follower, president } = island
+    const [citizen, admin] = [citizenOf(island, [follower.name, president.name]), citizenOf(island, [president.name])]
+    const body = new Uint8Array(0)
+    await settled(island, citizen.propose(body))
+    await settled(island, admin.pauseLaw())
+    const older = citizen.propose(body, { deadlineMs: 30_000 })
+    await abortInFlight(island, (options) => citizen.propose(body, options))
+    expect([...(await settled(island, citizen.inquire(body), 500)).answer]).toEqual([1])
+    await settled(island, admin.resumeLaw())
+    await settled(island, older)
+    expect([...(await settled(island, citizen.inquire(body))).answer]).toEqual([2])
+    for (const each of [citizen, admin]) each.close()
+  })
+
+  test('a rate limit delays neither the voiding nor a release, and the refused writes pass in order', async () => {
+    const island = await RightsIsland.with({}, () => ({ holdLevel }))
+    const done = <T>(call: Promise<T>, ms?: number) => settled(island, call, ms)
+    const admin = island.as('shared', island.president)
+    const { secret } = await done(admin.accounts.add('billing', { write: ['billing/'] }))
+    const billing = island.as('', island.follower, { secret })
+    const held = await done(billing.acquire('billing/lock', { ttlMs: 60_000 }))
+    await done(admin.accounts.set('billing', { bandwidth: 1_000 }))
+    await done(billing.put('billing/large', 'x'.repeat(60_000)))
+    const counts = many(20, () => billing.increment('billing/n'))
+    await abortInFlight(island, (options) => {
+      const put = billing.put('billing/order', 'paid', options)
+      counts.push(...many(20, () => billing.increment('billing/n')))
+      return put
+    })
+    expect(await done(billing.get('billing/order'), 200)).toMatchObject({ value: null })
+    expect(await done(held.release(), 200)).toBe(true)
+    await done(admin.accounts.set('billing', { bandwidth: null }))
+    expect((await done(Promise.all(counts))).map(({ value }) => value)).toEqual(many(40, (i) => i + 1))
+    island.closeCitizens()
+  })
+
+  test('calls do not wait for a large older write at a priest without a majority', async () => {
+    const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+    await island.pass(1_500)
+    const { president, follower } = island
+    const citizen = citizenOf(island, [follower.name, president.name])
+    await settled(island, citizen.put('order', 'open'))
+    for (const name of NAMES) if (name !== follower.name) island.hub.cut(follower.name, name)
+    await island.pass(3_000)
+    const older = citizen.put('large', 'x'.repeat(1_000_000), { deadlineMs: 60_000 })
+    await island.pass(600)
+    await abortInFlight(island, (options) => citizen.put('order', 'paid', options))
+    await settled(island, Promise.all([citizen.put('order', 'shipped'), citizen.get('order')]), 3_000)
+    await settled(island, older, 60_000)
+    citizen.close()
+  })
+
+  test('large results of runOnce jam no client that has an uncertain write', async () => {
+    const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+    const citizen = citizenOf(island, NAMES, { network: new MemoryNetwork(island.hub, 'first') })
+    const { promise: finished, resolve: finish } = withResolver()
+    let runs = 0
+    const work = async () => {
+      runs += 1
+      await finished
+      return 'x'.repeat(100_000)
+    }
+    const jobs = Promise.all(many(25, (job) => citizen.runOnce(`report/${job}`, work)))
+    await island.until(() => runs === 25)
+    island.delayMs = (from) => (from === 'first' ? 5 : 0)
+    citizen.put('key', 'v').catch(ignore)
+    await abortInFlight(island, (options) => citizen.put('key', 'v', options))
+    citizen.put('key', 'v').catch(ignore)
+    finish()
+    await settled(island, jobs, 2_000)
+    expect(runs).toBe(25)
+    citizen.close()
+  })
+})
+
+function withResolver() {
+  let resolve = ignore
+  const promise = new Promise<void>((given) => {
+    resolve = given
+  })
+  return { promise, resolve }
+}
+
+test('large results of runOnce overtake rate-limited writes in frames that a priest accepts', async () => {
+  const island = await RightsIsland.with({})
+  const admin = island.as('shared', island.president)
+  const { secret } = await settled(island, admin.accounts.add('billing', { write: [''] }))
+  const billing = island.as('', island.president, { secret })
+  const { promise: finished, resolve: finish } = withResolver()
+  let runs = 0
+  const work = async () => {
+    runs += 1
+    await finished
+    return 'x'.repeat(100_000)
+  }
+  const jobs = Promise.all(many(25, (job) => billing.runOnce(`report/${job}`, work)))
+  await island.until(() => runs === 25)
+  await settled(island, admin.accounts.set('billing', { rate: 30 }))
+  for (let i = 0; i < 100; i++) billing.put('key', 'v').catch(ignore)
+  await island.pass(50)
+  finish()
+  await settled(island, jobs)
+  expect(runs).toBe(25)
+  island.closeCitizens()
+})
+
+test('at level 9 a priest refuses a list of numbers, which its law would ignore', async () => {
+  const island = await Island.foundedWith({ holdLevel: 9 }, 'alpha')
+  const raw = island.greeting('alpha')
+  const session = await raw.session()
+  raw.say({ type: 'petition', id: 9, session, seq: 0, acked: 0, left: 1_000, body: voidingBody([2]) })
+  expect(await raw.reply(9)).toMatchObject({ type: 'error', outcome: 'none' })
+})
+
+test('an account over its limit has only so many voidings in flight', async () => {
+  const island = await RightsIsland.with({})
+  const admin = island.as('shared', island.president)
+  const { secret } = await settled(island, admin.accounts.add('billing', { write: ['billing/'], rate: 1 }))
+  const raw = island.rawWith(secret, island.president)
+  const session = await raw.session()
+  const ids = many(100, (i) => 100 + i)
+  const body = voidingBody([2])
+  raw.say(...ids.map((id) => ({ type: 'petition', id, session, seq: 0, acked: 0, left: 1_000, body }) as const))
+  await island.pass(100)
+  const answered = ids.filter((id) => raw.repliesTo(id)[0]?.type === 'answer')
+  expect(answered.length).toBeGreaterThanOrEqual(16)
+  expect(answered.length).toBeLessThanOrEqual(17)
+  island.closeCitizens()
+})
+
+test('pending calls are limited in bytes, and a release is not', async () => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const held = await settled(island, citizen.acquire('lock'))
+  const [text, aborting] = ['x'.repeat(2 ** 20), new AbortController()]
+  const put = () => citizen.put('key', text, { signal: aborting.signal }).catch(({ code }) => code)
+  const puts = many(260, put)
+  const released = held.release()
+  aborting.abort()
+  const codes = await settled(island, Promise.all(puts))
+  expect(codes).toEqual(many(260, (i) => (i < 255 ? 'ABORTED' : 'OVERLOADED')))
+  expect(await settled(island, released)).toBe(true)
+  await settled(island, citizen.put('key', text))
+  citizen.close()
+})
