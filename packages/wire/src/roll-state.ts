@@ -72,3 +72,6 @@ export function decodeRollAnswer(body: Uint8Array): RollAnswer {
   }
   return parseHeadAs(rollAnswerSchema(), json, 'answer about the roll')
 }
+
+/** How many of a roll's seats are a majority. */
+export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1

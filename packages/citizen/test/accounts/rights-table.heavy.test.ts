@@ -79,6 +79,7 @@ const LIBRARY: Readonly<
   transact: [
     ['a condition on a value', 'to read', (c) => c.transact({ if: [NEVER], then: [] })],
     ['a condition on a version', 'to read', (c) => c.transact({ if: [{ key: 'a/k', version: 1 }], then: [] })],
+    ['a condition on a counter', 'to read', (c) => c.transact({ if: [{ key: 'a/n', below: 1 }], then: [] })],
     ['a condition on a lock', 'to read', (c) => c.transact({ if: [{ held: 'a/l', token: 1 }], then: [] })],
     ['a later condition', 'all keys', (c) => c.transact({ if: [NEVER, { key: 'z', is: null }], then: [] })],
     ['get', 'to read', (c) => c.transact({ then: [{ get: 'a/k' }] })],

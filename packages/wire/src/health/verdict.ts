@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../error-codes.js'
 import { DISK_RESERVE_BYTES } from '../limits.js'
+import { majorityOf } from '../roll-state.js'
 import {
   absenceOf,
   founderProblems,
@@ -161,8 +162,6 @@ export const isAtWork = ({ code, problems }: HealthReport): boolean =>
 const UNSTEADY = 'most priests heard no president when they were asked, as during an election or under heavy load'
 
 const CAUSES: Partial<Record<ErrorCode, Problem['problem']>> = { DISK_FULL: 'disk', OVERLOADED: 'load' }
-
-export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
 
 /** Returns why a write would fail, judging by the statuses alone; null if it would pass. */
 function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readonly why: string } | null {
