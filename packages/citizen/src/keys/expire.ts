@@ -5,7 +5,7 @@ import { get } from './get-and-delete.js'
 import { TimeBudget } from './time-budget.js'
 import type { Turn } from './turns.js'
 import type { Updated, UpdateParts } from './updates.js'
-import { type Lifetime, tryWrite, unchanged } from './write.js'
+import { tryWrite, unchanged } from './write.js'
 import { termsOf } from './write-options.js'
 
 /** Options of `expire`. */
@@ -15,13 +15,6 @@ export interface ExpireOptions extends WriteOptions {
 }
 
 const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { ttlMs: null } for a permanent key'
-
-/**
- * The lifetime to write when making a key permanent that has no TTL anyway. "Keep the TTL" changes nothing for such a
- * key, but is refused below feature level 4. That refusal is wanted: those levels do not report leases, so a plain
- * write could silently remove one.
- */
-const STILL_PERMANENT: Lifetime = { kind: 'kept ttl', lease: undefined }
 
 /**
  * Reads a key, and writes its value again with a new time to live if nobody else has written it in between.
@@ -48,7 +41,7 @@ export async function expire(
     for (;;) {
       // Each attempt needs a read, since only reads report the key's lease.
       const got = await read()
-      const { decree, value, version, ttlMs, lease } = got
+      const { decree, value, version, lease } = got
       if (value === null) {
         await checkHeld(parts.calls, fence, budget.rest())
         return { decree, value, version: null }
@@ -59,8 +52,7 @@ export async function expire(
         )
       await check?.(got, budget)
       budget.checkRetry()
-      const lifetime = wanted.kind === 'permanent' && ttlMs === undefined ? STILL_PERMANENT : wanted
-      const write = { key, value: { kind: 'put', text: value }, lifetime, fence } as const
+      const write = { key, value: { kind: 'put', text: value }, lifetime: wanted, fence } as const
       const written = await tryWrite(parts.calls, { ...write, condition: unchanged(version, false) }, budget.rest())
       if (written.ok) {
         const ttl = wanted.kind === 'ttl' && { ttlMs: wanted.ttlMs }
