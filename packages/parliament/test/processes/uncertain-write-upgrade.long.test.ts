@@ -1,3 +1,5 @@
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { LAST, programOf } from '../../../../testing/processes/releases.js'
 
@@ -26,7 +28,8 @@ test('a read settles an uncertain write at priests of the last release, and thei
   await citizen.get('order')
 
   await cluster.stop()
-  const folders = cluster.names.map((name) => cluster.folderOf(name))
-  const audit = cluster.launch([process.execPath, programOf(LAST.release), 'audit', ...folders])
+  const island = join(cluster.folder, 'audited')
+  for (const name of cluster.names) cpSync(cluster.folderOf(name), join(island, name), { recursive: true })
+  const audit = cluster.launch([process.execPath, programOf(LAST.release), 'audit', island])
   expect(await audit.ended).toMatchObject({ code: 0 })
 })

@@ -210,7 +210,8 @@ test('lists of petitions and answers that differ in length, or hold anything but
     for (const name of ['ids', 'decrees', 'bytes']) expect(() => told({ [name]: column })).toThrow(BadFrame)
   }
   expect(() => asked({ ids: undefined })).toThrow(BadFrame)
-  expect(() => asked({ seqs: [0, 1] })).toThrow(BadFrame)
+  // Only a voiding, whose number equals `acked`, can have the number 0.
+  expect(() => asked({ seqs: [0, 1], acked: 1 })).toThrow(BadFrame)
   const none = { ids: [], seqs: [], decrees: [], bytes: [] }
   expect(() => decodeRequests(frameOf([{ ...petitions, ...none }]))).toThrow(BadFrame)
   expect(() => decodeReplies(frameOf([{ ...answers, ...none }]))).toThrow(BadFrame)
