@@ -6,7 +6,9 @@ import { accountLimitsOf, accountsOf } from './accounts/account-calls.js'
 import type { Accounts } from './accounts/accounts.js'
 import type { Caller } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
+import { callsOnce, type Once } from './calls/once.js'
 import { closedError } from './errors.js'
+import { type HandedWrites, writesThrough } from './handed-writes.js'
 import type { StandardSchema } from './json/json-codec.js'
 import { JsonKeys, type JsonOptions } from './json/json-keys.js'
 import { type AtomicallyOptions, atomically } from './keys/atomically.js'
@@ -649,6 +651,14 @@ export class Citizen implements Record<StepName, unknown> {
    */
   static handed(citizen: Citizen, writing?: Writing): HandedLeases {
     return handedLeasesOf(citizen.#parts, writing)
+  }
+
+  /**
+   * Gives the HTTP API this citizen's writes for a request with an `Idempotency-Key`.
+   * @internal
+   */
+  static once(citizen: Citizen, once: Once): HandedWrites {
+    return writesThrough(callsOnce(citizen.#calls, once))
   }
 
   /**

@@ -13,6 +13,7 @@ import {
 } from '@paxon/messenger'
 import { type ClientWords, clientWord, LEASES_NAMED_MAX, ParliamentError, RELEASE, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
+import type { LawCalls } from './calls/law-calls.js'
 import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
@@ -129,7 +130,7 @@ export const webLocksOf = (
 
 export function handedLeasesOf({ calls: all, clock, watches }: Parts, writing?: Writing): HandedLeases {
   const calls = writing === undefined ? all : writingThrough(all, writing)
-  const locksOver = (leases: LeaseRenewer) => new LockTaker(calls, clock, leases, watches)
+  const locksOver = (through: LawCalls, leases: LeaseRenewer) => new LockTaker(through, clock, leases, watches)
   return new HandedLeases(calls, clock, locksOver, all.list, all.pending.limit)
 }
 

@@ -19,6 +19,8 @@ export interface Caller {
   agent?: string | undefined
   /** The unanswered request. Stays set if its answer closes the connection. */
   request: { callerGone(): void } | null
+  /** Aborted when the connection closes. It ends the retries of a write, and costs no controller for each one. */
+  readonly closing: AbortController
   /** Response bytes that are produced but not written yet. They count as unread. */
   heldBytes: number
   /** The size of the last response, used to estimate the next. */
@@ -51,7 +53,15 @@ export class Callers {
   of(connection: HttpConnection): Caller {
     const known = this.known.get(connection)
     if (known !== undefined) return known
-    const caller: Caller = { connection, admitted: null, record: null, request: null, heldBytes: 0, answerBytes: 0 }
+    const caller: Caller = {
+      connection,
+      closing: new AbortController(),
+      admitted: null,
+      record: null,
+      request: null,
+      heldBytes: 0,
+      answerBytes: 0,
+    }
     this.known.set(connection, caller)
     connection.onClose = () => this.forget(caller)
     return caller
@@ -120,6 +130,7 @@ export class Callers {
     caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
+    caller.closing.abort()
     caller.record?.leave()
   }
 }

@@ -1,17 +1,18 @@
 import { Citizen, RELAYED } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { type Bearer, type HttpCounts, type HttpDoor, type HttpHost, LIMITED_PART } from '@paxon/priest'
-import { ParliamentError, stretched } from '@paxon/wire'
+import { badRequest, ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { countRequest, identify } from './counting.js'
 import { DoorFull, ERROR_STATUSES, HttpError } from './error-statuses.js'
+import { idempotencyKeyOf } from './idempotency.js'
 import { AccountWrites, LimitedWrites } from './limited-writes.js'
 import { HTTP_LIMITS, type HttpLimits, LASTING_RESERVE, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
 import { awaitBearer, refuseForeignPages, tokenIn } from './origins-and-tokens.js'
 import { preconditionOf } from './preconditions.js'
-import { bodyBytesMax, KEY_PATH } from './route-builders.js'
+import { bodyBytesMax, KEY_PATH, takesKey } from './route-builders.js'
 import { routeOf, wrongMethod } from './routes.js'
 import { Shares } from './shares.js'
 import { Streams } from './watch-and-lock-streams.js'
@@ -26,7 +27,8 @@ export const httpDoor = (host: HttpHost): HttpDoor => new Door(host, HTTP_LIMITS
 /** Response headers for a CORS preflight, which a browser requires before a cross-origin page may send a token. */
 const PREFLIGHT_HEADERS = Object.entries({
   'access-control-allow-methods': 'GET, HEAD, PUT, DELETE, POST',
-  'access-control-allow-headers': 'authorization, content-type, if-match, if-none-match',
+  'access-control-allow-headers':
+    'authorization, content-type, if-match, if-none-match, idempotency-key, x-idempotency-key',
   'access-control-max-age': '600',
 }).flat()
 
@@ -167,6 +169,9 @@ export class Door implements HttpDoor {
     identify(request.caller, exchange.header('user-agent'), bearer, this.host)
     const { route, key } = routeOf(method, path)
     const condition = preconditionOf(exchange, route.path === KEY_PATH)
+    const idempotencyKey = takesKey(route) ? idempotencyKeyOf(exchange) : null
+    if (idempotencyKey !== null && !this.host.hasBuiltInLaw)
+      throw badRequest('Idempotency-Key needs the built-in store, and this parliament keeps a law of its own.')
     const body = await request.body(bodyBytesMax(route))
     const { record } = request.caller
     countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
@@ -177,7 +182,7 @@ export class Door implements HttpDoor {
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const { citizen, writes } = this.clientOf(bearer)
     request.writes = writes
-    await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
+    await route.serve({ citizen, request, streams: this.streams, condition, idempotencyKey, key, query, body })
     if (route.writes) record?.passed(key.length + body.length, request.wasHeld)
   }
 

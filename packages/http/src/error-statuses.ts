@@ -1,4 +1,4 @@
-import { type ErrorCode, ParliamentError } from '@paxon/wire'
+import { type ErrorCode, type Outcome, ParliamentError } from '@paxon/wire'
 
 /** The statuses of errors, with what each means. */
 export const ERROR_STATUSES = {
@@ -9,11 +9,11 @@ export const ERROR_STATUSES = {
   405: 'The route has another method.',
   408: 'The body did not arrive in time.',
   409: 'Others have held the lock for waitMs.',
-  410: 'The lease has ended, or the state of a list is not kept any more.',
+  410: 'The lease has ended, or the state of a list or the result of a repeated request is not kept.',
   412: 'If-Match or If-None-Match does not hold, and nothing has changed.',
   413: 'The body, a key or a value is too large.',
   415: 'The body is compressed.',
-  422: 'The law has refused it, and nothing has changed.',
+  422: 'The law has refused it, or its Idempotency-Key belongs to another request. Nothing has changed.',
   500: 'The priest has failed, which is a bug. The outcome is unknown.',
   503: 'It could not be done now, and nothing has changed. It may be sent again.',
   504: 'The outcome is unknown: the write may have happened, or may still happen.',
@@ -38,10 +38,26 @@ export class HttpError extends ParliamentError {
   /** Alternating header names and values. */
   readonly headers: readonly string[]
 
-  constructor(status: ErrorStatus, code: ErrorCode, message: string, headers: readonly string[] = []) {
-    super(code, message)
+  constructor(
+    status: ErrorStatus,
+    code: ErrorCode,
+    message: string,
+    headers: readonly string[] = [],
+    outcome?: Outcome,
+  ) {
+    super(code, message, outcome)
     this.status = status
     this.headers = headers
+  }
+}
+
+/** The code of {@link KeyReused} in a response. The library has no such code, since its calls need no keys. */
+export const KEY_REUSED = 'IDEMPOTENCY_KEY_REUSED'
+
+/** The request's `Idempotency-Key` belongs to another request. */
+export class KeyReused extends HttpError {
+  constructor() {
+    super(422, 'BAD_REQUEST', 'The Idempotency-Key was used for another request: give each request a key of its own.')
   }
 }
 
@@ -72,6 +88,9 @@ export function statusOf(error: ParliamentError): ErrorStatus {
 }
 
 /** Formats an error as the CLI does with `--json`. */
-export const errorJson = ({ code, message, outcome, reason }: ParliamentError) => ({
-  error: { code, message, outcome, ...(reason && { reason }) },
-})
+export function errorJson(error: ParliamentError) {
+  const { code, message, outcome, reason } = error
+  return {
+    error: { code: error instanceof KeyReused ? KEY_REUSED : code, message, outcome, ...(reason && { reason }) },
+  }
+}

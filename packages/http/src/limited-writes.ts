@@ -72,6 +72,12 @@ export class AccountWrite {
     return this.withdrawal.signal
   }
 
+  /** Stops the retries of a write whose caller has gone. */
+  abandon(): void {
+    this.isWithdrawn = true
+    this.withdrawal.abort()
+  }
+
   withdraw(refusal: ParliamentError): void {
     if (this.isWithdrawn) return
     this.isWithdrawn = true
@@ -127,7 +133,8 @@ export class AccountWrites {
   }
 
   callerGone(write: AccountWrite): void {
-    if (write.heldBy === null || write.isRelease) return
+    if (write.isRelease) return
+    if (write.heldBy === null) return write.abandon()
     if (this.line.has(write)) this.callersLeaveUntil = Math.max(this.callersLeaveUntil, write.deadlineAt)
     write.withdraw(write.heldBy)
   }

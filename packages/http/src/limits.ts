@@ -62,3 +62,6 @@ export const JSON_VALUES_MAX = 16_384
  */
 export const LINGER_MS = 2_000
 export const LINGER_BYTES_MAX = 16 * MIB
+
+/** The longest `Idempotency-Key`. */
+export const IDEMPOTENCY_KEY_CHARS_MAX = 255

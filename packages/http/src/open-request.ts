@@ -3,6 +3,7 @@ import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
 import { DoorFull, errorJson, HttpError, headersOf, statusOf } from './error-statuses.js'
+import { type KeyedRequest, REPLAYED_HEADER } from './idempotency.js'
 import { AccountWrite, type AccountWrites, type WriteCall } from './limited-writes.js'
 import { LARGE_BYTES, LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
 import type { Shares } from './shares.js'
@@ -42,6 +43,8 @@ export class OpenRequest {
   readonly isEarly: boolean
   /** The write queue of the request's account, once admitted. Null for other tokens, which have no rate limit. */
   writes: AccountWrites | null = null
+  /** Set for a write with an `Idempotency-Key`, once its arguments are known. */
+  once: KeyedRequest | null = null
   private write: AccountWrite | null = null
   private readonly context: RequestContext
   private isBodyUnread: boolean
@@ -82,11 +85,11 @@ export class OpenRequest {
   }
 
   /**
-   * Runs a call that counts towards an account's rate limit.
-   * @param work gets a signal that aborts if the call is throttled and either cannot wait or has lost its caller
+   * Runs a call that becomes a decree, and so counts towards an account's rate limit.
+   * @param work gets a signal that aborts if the call has lost its caller, or is throttled and cannot wait
    */
   asWrite<T>(call: WriteCall, work: (signal: AbortSignal | undefined) => Promise<T>): Promise<T> {
-    if (this.writes === null) return work(undefined)
+    if (this.writes === null) return work(call.kind === 'release' ? undefined : this.caller.closing.signal)
     const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
     const deadlineAt = this.context.clock.now() + (call.deadlineMs ?? this.context.deadlineMs)
     const write = new AccountWrite(
@@ -207,7 +210,8 @@ export class OpenRequest {
    * its last line.
    */
   refuse(given: ParliamentError): void {
-    const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
+    const error: ParliamentError =
+      given.code === 'ABORTED' && given.outcome === 'none' ? (this.stopping?.signal.reason ?? given) : given
     if (!this.isGone) this.caller.record?.refused(error.code, causeOf(error).message)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     const aheadMs = () => (this.write && this.writes?.aheadMs(this.write)) ?? 0
@@ -318,6 +322,7 @@ export class OpenRequest {
     const origin = exchange.header('origin')
     if (origin !== undefined && exchange.isOriginAllowed)
       headers.push('access-control-allow-origin', origin, 'access-control-expose-headers', '*')
+    if (this.once?.isReplay) headers.push(REPLAYED_HEADER, 'true')
     if (closes) headers.push('connection', 'close')
     exchange.begin(status, headers)
   }

@@ -1,7 +1,8 @@
 import * as z from 'zod'
 import { ERROR_STATUSES } from './error-statuses.js'
+import { REPLAYED_HEADER } from './idempotency.js'
 import { JSON_TYPE, TEXT_TYPE } from './open-request.js'
-import { KEY_PATH, type Route } from './route-builders.js'
+import { KEY_PATH, type Route, takesKey } from './route-builders.js'
 import { GET_HEADERS, ROUTES } from './routes.js'
 import * as s from './schemas.js'
 
@@ -13,6 +14,13 @@ const CONDITIONS = ['If-Match', 'If-None-Match'].map((name) => ({
   description: '*, or versions in quotation marks, as in ETag.',
   schema: { type: 'string' },
 }))
+
+const IDEMPOTENCY_KEY = {
+  name: 'Idempotency-Key',
+  in: 'header',
+  description: `A text of your own for this request, such as a UUID. The request then takes effect once, and a repeat within ten minutes gets the first result, with the header ${REPLAYED_HEADER}.`,
+  schema: { type: 'string', minLength: 1 },
+}
 
 const CONVERSION: z.core.ToJSONSchemaParams = {
   // In input mode, result schemas allow extra fields, which later releases may add.
@@ -55,7 +63,8 @@ function description(): object {
   }
 }
 
-function callOf({ method, path, id, summary, takes, bodyType, gives, answerType }: Route): object {
+function callOf(route: Route): object {
+  const { method, path, id, summary, takes, bodyType, gives, answerType } = route
   const key = { name: 'key', in: 'path', required: true, schema: jsonSchemaOf(s.key) }
   const fields: Record<string, z.ZodType> = method === 'POST' ? {} : takes.shape
   const inQuery = Object.entries(fields).map(([name, field]) => ({
@@ -73,7 +82,10 @@ function callOf({ method, path, id, summary, takes, bodyType, gives, answerType 
   return {
     operationId: id,
     summary,
-    parameters: path === KEY_PATH ? [key, ...inQuery, ...CONDITIONS] : inQuery,
+    parameters: [
+      ...(path === KEY_PATH ? [key, ...inQuery, ...CONDITIONS] : inQuery),
+      ...(takesKey(route) ? [IDEMPOTENCY_KEY] : []),
+    ],
     ...(body === null ? {} : { requestBody: body }),
     responses: {
       ...(answerType === TEXT_TYPE ? { 200: { ...done, headers }, 304: unchanged, 404: missing } : { 200: done }),

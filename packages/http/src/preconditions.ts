@@ -1,7 +1,8 @@
-import type { CallOptions, Citizen, TransactStep } from '@paxon/citizen'
+import type { CallOptions, HandedWrites, TransactStep } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { HttpError } from './error-statuses.js'
+import { ResultLost } from './idempotency.js'
 
 // `If-Match` and `If-None-Match` of RFC 9110. The entity tag of a key is its version in quotation marks.
 
@@ -13,6 +14,8 @@ type Tags = '*' | readonly number[] | null
 export interface Precondition {
   readonly match: Tags
   readonly noneMatch: Tags
+  /** Whether `If-Match` has a weak tag, which never matches. */
+  readonly hasWeakMatch: boolean
 }
 
 /**
@@ -46,7 +49,8 @@ export function preconditionOf(exchange: HttpExchange, hasKey: boolean): Precond
   if (!isConditional) return null
   if (!hasKey)
     throw badRequest('If-Match and If-None-Match work only for /v1/keys/KEY: use that, /v1/cas or /v1/transact.')
-  return { match: tagsIn(exchange, 'if-match'), noneMatch: tagsIn(exchange, 'if-none-match') }
+  const hasWeakMatch = /(?:^|[\s,])W\//.test(exchange.header('if-match') ?? '')
+  return { match: tagsIn(exchange, 'if-match'), noneMatch: tagsIn(exchange, 'if-none-match'), hasWeakMatch }
 }
 
 /** Parses a header's entity tags. Tags that are not versions match nothing, nor do weak tags in `If-Match`. */
@@ -69,8 +73,9 @@ const holds = ({ match, noneMatch }: Precondition, version: Version): boolean =>
   (match === null || names(match, version)) && !names(noneMatch, version)
 
 /** Reports whether a read of an existing key should get 304 Not Modified. @throws HttpError 412 */
-export function isUnmodified({ match, noneMatch }: Precondition, version: number): boolean {
-  if (match !== null && !names(match, version)) throw failed(version)
+export function isUnmodified(condition: Precondition, version: number): boolean {
+  const { match, noneMatch } = condition
+  if (match !== null && !names(match, version)) throw failed(condition, version)
   return names(noneMatch, version)
 }
 
@@ -79,7 +84,7 @@ export function isUnmodified({ match, noneMatch }: Precondition, version: number
  * @throws HttpError 412
  */
 export async function writeIf<const Step extends TransactStep>(
-  citizen: Citizen,
+  citizen: HandedWrites,
   condition: Precondition,
   key: string,
   step: Step,
@@ -92,20 +97,27 @@ export async function writeIf<const Step extends TransactStep>(
   const excluded = onlyExcluded(condition)
   if (excluded !== undefined) {
     const done = await citizen.transact({ if: is(excluded), then: [], else: [step] }, options)
-    if (done.ok) throw failed(excluded)
+    if (done.ok) throw failed(condition, excluded)
     return { decree: done.decree, ...done.results[0] }
   }
-  const likely = [...(condition.match === '*' ? [] : (condition.match ?? [])), null].find((v) => holds(condition, v))
-  let version: Version = likely === undefined ? (await citizen.get(key, options)).version : likely
+  const likely = [...(condition.match === '*' ? [] : (condition.match ?? [])), null].filter((v) => holds(condition, v))
+  const ifLost = (error: unknown): never => {
+    // The answer with the key's value was too large for its record. If only one version could match, that is enough.
+    const isOnly = likely.length === 1 && (condition.match !== null || condition.noneMatch === '*')
+    throw error instanceof ResultLost && !error.ok && isOnly ? failed(condition) : error
+  }
+  // Without a guess, read the version by a decree too, so that a repeat with an Idempotency-Key finds the same one.
+  const readVersion = async () => (await citizen.transact({ then: get }, options)).results[0]?.version ?? null
+  let [version = await readVersion()] = likely
   for (let attempts = 0; holds(condition, version); attempts++) {
     if (attempts === ATTEMPTS_MAX)
       throw new ParliamentError('OVERLOADED', 'Others keep changing the key, and nothing was written: try again.')
     const tried = { if: is(version), then: [step] as const, else: get }
-    const done = await citizen.transact<readonly [Step], typeof get>(tried, options)
+    const done = await citizen.transact<readonly [Step], typeof get>(tried, options).catch(ifLost)
     if (done.ok) return { decree: done.decree, ...done.results[0] }
     version = done.results[0].version
   }
-  throw failed(version)
+  throw failed(condition, version)
 }
 
 function onlyExcluded({ match, noneMatch }: Precondition): Version | undefined {
@@ -113,7 +125,12 @@ function onlyExcluded({ match, noneMatch }: Precondition): Version | undefined {
   return match === null && noneMatch !== '*' && noneMatch?.length === 1 ? noneMatch[0] : undefined
 }
 
-function failed(version: Version): HttpError {
-  const state = version === null ? 'does not exist' : `has the version ${version}`
-  return new HttpError(412, 'REFUSED_BY_LAW', `The condition does not hold: the key ${state}.`, etagOf(version))
+const WEAK_ADVICE =
+  ' If-Match has a weak ETag (W/), which never matches. A proxy that compresses responses makes ETags weak: turn that off, or send the ETag without W/.'
+
+/** @param version the key's version, if it is known */
+function failed({ hasWeakMatch }: Precondition, version?: Version): HttpError {
+  const state = version === null ? 'does not exist' : `has ${version ? `the version ${version}` : 'another version'}`
+  const message = `The condition does not hold: the key ${state}.${hasWeakMatch ? WEAK_ADVICE : ''}`
+  return new HttpError(412, 'REFUSED_BY_LAW', message, etagOf(version ?? null))
 }

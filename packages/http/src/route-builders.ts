@@ -1,8 +1,9 @@
-import type { Citizen } from '@paxon/citizen'
+import { Citizen, type HandedWrites } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
 import { noteKey } from './counting.js'
+import { KeyedRequest } from './idempotency.js'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import type { WriteCall } from './limited-writes.js'
 import { JSON_BYTES_MAX } from './limits.js'
@@ -37,13 +38,15 @@ export interface RouteCall {
   readonly request: OpenRequest
   readonly streams: Streams
   readonly condition: Precondition | null
+  /** Null if the request has none, or its route needs none. */
+  readonly idempotencyKey: string | null
   /** Key, query and body are still undecoded. */
   readonly key: string
   readonly query: string
   readonly body: Buffer
 }
 
-/** The signal that aborts a write that is held up by a rate limit. A route passes it to each of its writes. */
+/** The signal that aborts a write whose caller has gone, or that a rate limit holds up. A route passes it to each of its writes. */
 type Withdrawable = { readonly signal?: AbortSignal | undefined }
 
 export const bodyBytesMax = ({ bodyType }: Route): number =>
@@ -64,10 +67,12 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
   run: (citizen: Citizen, given: z.output<Takes> & Withdrawable, request: OpenRequest) => Promise<z.output<Gives>>,
   kind: 'page' | 'call' | null = 'call',
 ): Route {
-  const serve = async ({ citizen, request, query, body }: RouteCall) => {
+  const serve = async (routeCall: RouteCall) => {
+    const { citizen, request, query, body } = routeCall
     if (query !== '') throw badRequest(`/v1/${id} has no query: its arguments are JSON in the body.`)
     const given = checked('The body', takes, bodyJson(body))
     noteKey(request.caller, given, body)
+    noteRequest(routeCall, id, given)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
     const call = (options: typeof given) => (kind === null ? answer(options) : request.inTurn(kind, options, answer))
     await withinLimit({ id, writes }, request, given, given, call)
@@ -94,6 +99,7 @@ export function byUrl<Takes extends z.ZodObject>(
     const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
     const given = call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes))
     noteKey(call.request.caller, route.path === KEY_PATH ? texts : (given ?? {}), call.body)
+    noteRequest(call, id, given, texts)
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
     const answer = (options: typeof given) => run(call, options, texts)
     return withinLimit({ id, writes }, call.request, texts, given, (options) =>
@@ -103,9 +109,23 @@ export function byUrl<Takes extends z.ZodObject>(
   return { ...route, writes, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
 }
 
+/** Gives a request with an `Idempotency-Key` its fingerprint. A repeat may have other limits on its time. */
+function noteRequest({ request, idempotencyKey, condition }: RouteCall, id: string, given = {}, texts = {}): void {
+  if (idempotencyKey === null) return
+  const what = [id, { ...given, deadlineMs: undefined, waitMs: undefined }, texts, condition]
+  request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what)
+}
+
+/** Returns the calls with which a route writes. */
+export const writesOf = (citizen: Citizen, { once }: OpenRequest): HandedWrites =>
+  once === null ? citizen : Citizen.once(citizen, once)
+
+/** Whether a route honours an `Idempotency-Key`. Ending a lease twice does no harm, so `end` needs no record. */
+export const takesKey = ({ id, writes }: Route): boolean => writes && id !== 'end'
+
 const KINDS: Readonly<Record<string, WriteCall['kind']>> = { lease: 'lock', unlock: 'lock', end: 'release' }
 
-/** Runs `call`, adding an abort signal to its options if it counts towards an account's rate limit. */
+/** Runs `call`, adding an abort signal to its options if it becomes a decree. */
 function withinLimit<Options extends Record<string, unknown> | undefined>(
   { id, writes }: Pick<Route, 'id' | 'writes'>,
   request: OpenRequest,
@@ -115,7 +135,7 @@ function withinLimit<Options extends Record<string, unknown> | undefined>(
 ): Promise<void> {
   // Leave out `lock`: much of its time is spent waiting for other holders, so it counts each of its writes itself.
   const counts = (writes && id !== 'lock') || options?.level === 'decree'
-  if (!counts || request.writes === null) return call(options)
+  if (!counts) return call(options)
   const kind = KINDS[id] ?? (writes ? 'write' : 'read')
   const { deadlineMs }: { deadlineMs?: number } = options ?? {}
   return request.asWrite({ kind, texts, deadlineMs }, (signal) => call({ ...options, signal }))

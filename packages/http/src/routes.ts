@@ -4,7 +4,7 @@ import * as z from 'zod'
 import { HttpError } from './error-statuses.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import { etagOf, isUnmodified, writeIf } from './preconditions.js'
-import { byUrl, KEY_PATH, post, type Route } from './route-builders.js'
+import { byUrl, KEY_PATH, post, type Route, writesOf } from './route-builders.js'
 import * as s from './schemas.js'
 import { writeLocks } from './watch-and-lock-streams.js'
 
@@ -84,8 +84,8 @@ const OF_KEYS: readonly Route[] = [
     async ({ citizen, request, condition }, options, { key, value }) => {
       const { deadlineMs, signal, ...end } = withOneEnd(options ?? {})
       const put = await (condition === null
-        ? citizen.put(key, value, options)
-        : writeIf(citizen, condition, key, { put: key, value, ...end }, { deadlineMs, signal }))
+        ? writesOf(citizen, request).put(key, value, options)
+        : writeIf(writesOf(citizen, request), condition, key, { put: key, value, ...end }, { deadlineMs, signal }))
       request.json(put, etagOf(put.version))
     },
   ),
@@ -102,8 +102,8 @@ const OF_KEYS: readonly Route[] = [
     async ({ citizen, request, condition }, options, { key }) =>
       request.json(
         await (condition === null
-          ? citizen.delete(key, options)
-          : writeIf(citizen, condition, key, { delete: key }, options ?? {})),
+          ? writesOf(citizen, request).delete(key, options)
+          : writeIf(writesOf(citizen, request), condition, key, { delete: key }, options ?? {})),
       ),
   ),
   post(
@@ -124,12 +124,12 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }),
       gives: written,
     },
-    (citizen, { key, value, ...options }) => citizen.put(key, value, withOneEnd(options)),
+    (citizen, { key, value, ...options }, request) => writesOf(citizen, request).put(key, value, withOneEnd(options)),
   ),
   post(
     'delete',
     { summary: 'Deletes a key.', writes: true, takes: z.strictObject({ key, ...ofCall }), gives: deleted },
-    (citizen, { key, ...options }) => citizen.delete(key, options),
+    (citizen, { key, ...options }, request) => writesOf(citizen, request).delete(key, options),
   ),
   post(
     'cas',
@@ -147,8 +147,8 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ decree, ok: z.boolean(), ...s.stored }),
     },
-    (citizen, { key, deadlineMs, signal, ...change }) =>
-      citizen.cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs, signal }),
+    (citizen, { key, deadlineMs, signal, ...change }, request) =>
+      writesOf(citizen, request).cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs, signal }),
   ),
   post(
     'increment',
@@ -158,7 +158,7 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, ...s.ofIncrement, ...ofCall }),
       gives: z.object({ decree, ...s.incremented }),
     },
-    (citizen, { key, ...options }) => citizen.increment(key, options),
+    (citizen, { key, ...options }, request) => writesOf(citizen, request).increment(key, options),
   ),
   post(
     'transact',
@@ -173,11 +173,14 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ ok: z.boolean(), decree, results: s.listOf(s.stepResult) }),
     },
-    (citizen, { deadlineMs, signal, ...transaction }) =>
-      citizen.transact(transaction as typeof transaction & { then: TypedStep[]; else?: TypedStep[] }, {
-        deadlineMs,
-        signal,
-      }),
+    (citizen, { deadlineMs, signal, ...transaction }, request) =>
+      writesOf(citizen, request).transact(
+        transaction as typeof transaction & { then: TypedStep[]; else?: TypedStep[] },
+        {
+          deadlineMs,
+          signal,
+        },
+      ),
   ),
   post(
     'list',
@@ -292,11 +295,11 @@ const OF_LOCKS: readonly Route[] = [
       gives: z.object({ token, lease, validMs: s.validMs }),
     },
     (citizen, { name, ...options }, request) => {
-      const { signal, caller } = request
+      const { signal, caller, once } = request
       const handed = Citizen.handed(citizen, (write) =>
         request.asWrite({ kind: 'lock', deadlineMs: options.deadlineMs }, write),
       )
-      return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease))
+      return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease), once)
     },
     null,
   ),
@@ -308,8 +311,8 @@ const OF_LOCKS: readonly Route[] = [
       takes: z.strictObject({ ttlMs: s.leaseTtlMs, ...ofCall }),
       gives: z.object({ lease, validMs: s.validMs }),
     },
-    async (citizen, options, { caller }) => {
-      const begun = await Citizen.handed(citizen).lease(options)
+    async (citizen, options, { caller, once }) => {
+      const begun = await Citizen.handed(citizen).lease(options, once)
       caller.record?.keeps(begun.lease)
       return begun
     },
@@ -391,7 +394,8 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ decree, freed: s.count.describe('From how many holders the lock was taken.') }),
     },
-    (citizen, { name, deadlineMs, signal, ...whose }) => citizen.freeLock(name, whose, { deadlineMs, signal }),
+    (citizen, { name, deadlineMs, signal, ...whose }, request) =>
+      writesOf(citizen, request).freeLock(name, whose, { deadlineMs, signal }),
   ),
 ]
 

@@ -1,6 +1,7 @@
 import { KEY_TTL_MS_MAX, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, PERMITS_MAX, type StepName } from '@paxon/law'
 import { ERROR_CODES, LEVELS } from '@paxon/wire'
 import * as z from 'zod'
+import { KEY_REUSED } from './error-statuses.js'
 
 /**
  * Schemas shared by several routes. Request schemas check types and reject unknown fields; the client library checks
@@ -98,7 +99,7 @@ export const failure = z
   .object({
     error: z
       .object({
-        code: z.enum(Object.keys(ERROR_CODES)),
+        code: z.enum([...Object.keys(ERROR_CODES), KEY_REUSED]),
         message: z.string(),
         outcome: z.enum(['none', 'unknown']),
         // Not an enum, since generated clients must tolerate reasons added by later releases.

@@ -67,3 +67,10 @@ export const PERMITS_MAX = 1_000
 export const LOCKS_OF_LEASE_MAX = 1_000
 /** The most leases that may wait for a lock. */
 export const WAITING_MAX = 10_000
+
+/** How long the law remembers an operation that must take effect only once, in ms. */
+export const RECORD_MS = 600_000
+/** The memory for these records. It is apart from the memory limit of the store. */
+export const RECORDS_BYTES_MAX = 64 * 1024 * 1024
+/** The longest answer that such a record keeps, in characters of JSON. */
+export const KEPT_RESULT_CHARS_MAX = 4_096

@@ -18,6 +18,8 @@ export interface HttpHost {
   readonly roundTripMs: number
   /** The most HTTP connections that the process can hold. */
   readonly connectionsMax?: number
+  /** Whether the law is the built-in store itself, and neither a subclass of it nor another law. */
+  readonly hasBuiltInLaw?: boolean
   /** Whether requests need a token. */
   readonly hasSecret: boolean
   /**

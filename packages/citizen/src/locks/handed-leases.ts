@@ -1,12 +1,15 @@
 import { endBody, readEndAnswer, readRenewAnswer, renewQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
+import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { AccountLimit } from '../calls/limit-pace.js'
+import { type Once, withPetition } from '../calls/once.js'
 import { isVital, vital } from '../deadline.js'
 import { closedError, leaseLostError, lockedError } from '../errors.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
-import { type KeptLease, type LeaseOptions, LeaseRenewer, LOST_AFTER, leaseWishFrom } from './lease-renewer.js'
+import { HandedAttempt } from './handed-attempt.js'
+import { type KeptLease, type LeaseOptions, LeaseRenewer, LOST_AFTER, leaseWishFrom, ttlFrom } from './lease-renewer.js'
 import type { LockOptions } from './lock-option-checks.js'
 import { LockPages } from './lock-status.js'
 import type { LockTaker } from './locks.js'
@@ -16,6 +19,10 @@ export interface HandedLease {
   readonly lease: number
   /** How long the owner may rely on the lease, in ms from when it sent its request. */
   readonly validMs: number
+}
+
+export interface HandedLock extends HandedLease {
+  readonly token: number
 }
 
 /**
@@ -29,12 +36,11 @@ export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>
  * writing, or only waiting for the lock. Releases are not wrapped.
  */
 export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
-  const { clock, inquiry, deadlineMs, times, limitSince, outageSince, eras, storeLevel } = calls
-  const petition: LawCalls['petition'] = (build, options = {}, read) =>
+  return withPetition(calls, (build, options = {}, read) =>
     isVital(options)
       ? calls.petition(build, options, read)
-      : writing((signal) => calls.petition(build, { ...options, signal: options.signal ?? signal }, read))
-  return { clock, petition, inquiry, deadlineMs, times, limitSince, outageSince, eras, storeLevel }
+      : writing((signal) => calls.petition(build, { ...options, signal: options.signal ?? signal }, read)),
+  )
 }
 
 /**
@@ -48,13 +54,13 @@ export class HandedLeases {
   readonly limit: AccountLimit
   readonly #calls: LawCalls
   readonly #clock: Clock
-  readonly #locksOver: (leases: LeaseRenewer) => LockTaker
+  readonly #locksOver: (calls: LawCalls, leases: LeaseRenewer) => LockTaker
   readonly #list: ListInquiry
 
   constructor(
     calls: LawCalls,
     clock: Clock,
-    locksOver: (leases: LeaseRenewer) => LockTaker,
+    locksOver: (calls: LawCalls, leases: LeaseRenewer) => LockTaker,
     list: ListInquiry,
     limit: AccountLimit,
   ) {
@@ -70,43 +76,78 @@ export class HandedLeases {
     return new LockPages(this.#list, prefix, limits)
   }
 
-  async lease(options: LeaseOptions): Promise<HandedLease> {
+  async lease(options: LeaseOptions, once: Once | null = null): Promise<HandedLease> {
     const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
     const askedAt = this.#clock.now()
-    const leases = new LeaseRenewer(this.#calls, this.#clock, () => {})
+    const leases = new LeaseRenewer(this.#attempt(once).calls, this.#clock, () => {})
     const lease = await leases.begin(ttlMs, limits).finally(() => leases.close(closedError('none')))
-    return handed(lease, askedAt)
+    return handed(lease.id, ttlMs, lease.renewedAt.now - askedAt)
   }
 
   /**
    * Acquires a lock for an HTTP caller, with a lease of its own. That lease is renewed here until the lock is granted,
-   * and by the caller afterwards. If the call fails or is aborted, the lease is ended.
+   * and by the caller afterwards. If the call fails or is aborted, the lease is ended. With `once`, it is left to a
+   * repeat instead, unless the answer is final.
    * @param onLease called with each new lease, before the wait for the lock
-   * @throws ParliamentError LOCKED after `waitMs`
+   * @throws ParliamentError LOCKED after `waitMs`; OUTCOME_UNKNOWN if the request may still hold or get the lock
    */
   async lock(
     name: string,
     options: LockOptions,
     onLease?: (lease: number) => void,
-  ): Promise<HandedLease & { readonly token: number }> {
+    once: Once | null = null,
+  ): Promise<HandedLock> {
     const askedAt = this.#clock.now()
-    const leases = new LeasesOfOneLock(this.#calls, this.#clock, () => {})
+    const attempt = this.#attempt(once)
+    const leases = new LeasesOfOneLock(attempt.calls, this.#clock, () => {})
     leases.onBegun = onLease
     try {
-      const held = await this.#locksOver(leases).acquire(name, options)
+      const held = await this.#locksOver(attempt.calls, leases).acquire(name, options)
       if (held === null) throw lockedError(name, options.waitMs ?? 0)
       const lease = await leases.last
       if (!lease?.claims.has(name) || held.signal.aborted)
         throw leaseLostError('the lock was lost as soon as it was granted')
-      return { token: held.token, ...handed(lease, askedAt) }
+      return { token: held.token, ...handed(lease.id, lease.ttlMs, lease.renewedAt.now - askedAt) }
     } catch (error) {
+      if (!(error instanceof ParliamentError)) throw error
+      if (attempt.sharedLease !== null) return await this.#settle(attempt, attempt.sharedLease, error, options, askedAt)
       const ended = leases.last.then((lease) => lease?.[Symbol.asyncDispose]())
       // After an abort, wait until the lease has ended: the caller may be about to close the citizen.
       if (options.signal?.aborted) await ended
-      throw error
+      throw attempt.mayHavePlace ? stillPlaced(error) : error
     } finally {
       leases.close(closedError('none'))
     }
+  }
+
+  /**
+   * Ends an attempt of a request with a key that has not got the lock. After a final answer, the request is withdrawn.
+   * @returns the lock, if it was granted before that
+   */
+  async #settle(
+    attempt: HandedAttempt,
+    lease: number,
+    error: ParliamentError,
+    options: LockOptions,
+    askedAt: number,
+  ): Promise<HandedLock> {
+    const { deadlineMs, signal } = options
+    const unknown = (): never => {
+      throw attempt.mayHavePlace ? stillPlaced(error) : error
+    }
+    if (signal?.aborted || !FINAL_FOR_LOCKS.has(error.code)) unknown()
+    if (await attempt.withdraw({ deadlineMs }).catch(unknown)) throw error
+    const renewedAt = this.#clock.now()
+    const { locks } = await this.renew(lease, undefined, { deadlineMs }).catch((why: ParliamentError) => {
+      if (why.code === 'LEASE_ENDED') throw error.code === 'FORBIDDEN' ? error : why
+      return unknown()
+    })
+    const [{ token } = unknown()] = locks
+    return { token, ...handed(lease, ttlFrom(this.#calls.times(), options.ttlMs), renewedAt - askedAt) }
+  }
+
+  #attempt(once: Once | null): HandedAttempt {
+    return new HandedAttempt(this.#calls, once, (lease, options) => this.renew(lease, undefined, options))
   }
 
   /**
@@ -142,10 +183,18 @@ export class HandedLeases {
  * Computes how long the HTTP caller may rely on a lease, counted from when it sent its request. We may have renewed the
  * lease since then, so the time up to that renewal is added.
  */
-const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLease => ({
-  lease: id,
-  validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * (renewedAt.now - askedAt)),
+const handed = (lease: number, ttlMs: number, renewedAfterMs: number): HandedLease => ({
+  lease,
+  validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * renewedAfterMs),
 })
+
+/** The errors after which a caller does not repeat its request for a lock. */
+const FINAL_FOR_LOCKS = new Set<ErrorCode>(['LOCKED', 'LEASE_ENDED', 'REFUSED_BY_LAW', 'FORBIDDEN', 'BAD_REQUEST'])
+
+function stillPlaced(cause: ParliamentError): ParliamentError {
+  const why = `${cause.message} The request was not withdrawn, so it may still hold or get the lock.`
+  return new ParliamentError('OUTCOME_UNKNOWN', why, 'unknown', { cause, reason: cause.reason })
+}
 
 /** Tracks the latest lease of one lock request. The request starts a new lease only after losing the previous one. */
 class LeasesOfOneLock extends LeaseRenewer {

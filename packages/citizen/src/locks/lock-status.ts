@@ -1,9 +1,11 @@
 import {
   freeBody,
+  freeTokenBody,
   type LockRange,
   lockQuestion,
   locksQuestion,
   readFreeAnswer,
+  readFreeTokenAnswer,
   readLockState,
   readLocksAnswer,
 } from '@paxon/law'
@@ -201,10 +203,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
   // only one decree ever grants a given token.
   const { decree, holders } = await lockStatus(calls, name, limits)
   const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
-  if (leases.length > 1 && !all)
-    throw badRequest(
-      `${leases.length} readers hold the lock ${quoted(name)} with the token ${token}: name one with the option \`lease\`, or give the option \`all\`.`,
-    )
+  if (leases.length > 1 && !all) throw severalReaders(leases.length, name, token)
   const ends = await Promise.allSettled(leases.map(free))
   const results = ends.flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []))
   const errors: ParliamentError[] = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []))
@@ -218,6 +217,32 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
     freed: results.filter(({ freed }) => freed > 0).length,
   }
 }
+
+/** Like {@link freeLock} with a single decree, which needs feature level 10. */
+export async function freeLockAtOnce(
+  calls: LawCalls,
+  name: string,
+  whose: WhoseLock,
+  options?: CallOptions,
+): Promise<Freed> {
+  checkLockName(name)
+  const { token, lease, all = false } = whoseFrom(whose)
+  if (lease !== undefined) return await freeLock(calls, name, whose, options)
+  return await calls.petition(
+    () => encode(() => freeTokenBody(name, token, all), {}),
+    options,
+    ({ decree, body }) => {
+      const { freed, holders } = decode(readFreeTokenAnswer, body, 'unknown')
+      if (!freed && holders > 0) throw severalReaders(holders, name, token)
+      return { decree, freed: holders }
+    },
+  )
+}
+
+const severalReaders = (count: number, name: string, token: number): ParliamentError =>
+  badRequest(
+    `${count} readers hold the lock ${quoted(name)} with the token ${token}: name one with the option \`lease\`, or give the option \`all\`.`,
+  )
 
 function whoseFrom(whose: WhoseLock): WhoseLock {
   const rules = { what: 'the holder of a lock', refusesConditions: true }

@@ -46,7 +46,7 @@ export class SnapshotKeys {
 
   /**
    * Reads the next lines from `offset`, each with its end offset. The result is empty only at the end of the snapshot.
-   * `saved` is null for lease and lock lines, which precede all keys.
+   * `saved` is null for the lines of leases, locks and idempotency records, which precede all keys.
    */
   async keysAt(offset: number): Promise<Iterable<{ readonly saved: SavedKey | null; readonly end: number }>> {
     const lines = await this.linesAt(offset)
@@ -93,7 +93,7 @@ export class SnapshotKeys {
 /** Parses a key's line, and returns null for other lines. `KeyValueLaw.snapshot` documents the format. */
 function keyIn(line: Uint8Array): SavedKey | null {
   const [key, value, version, lease = 0, endsAt = 0] = parseLine(decodeUtf8(line) ?? '')
-  if (key === null || typeof key === 'number') return null
+  if (key === null || key === true || typeof key === 'number') return null
   if (!isKey(key) || !isValue(value) || !isVersion(version)) throw notASnapshot('an entry is malformed')
   return [key, value, version, lifeOf(lease !== 0, endsAt !== 0)]
 }

@@ -1,6 +1,6 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined, PIECE_BYTES } from '../encoding.js'
-import { COUNTERS_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
+import { COUNTERS_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, IDEMPOTENCY_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law, type Restoring } from '../law.js'
 import {
@@ -13,6 +13,7 @@ import {
 } from '../limits.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
 import type { Reason } from '../operations/fields.js'
+import { type Tag, tagOf } from '../operations/idempotency.js'
 import { leaseEnded } from '../operations/lease-operations.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import { type Question, readQuestion } from '../operations/questions.js'
@@ -29,6 +30,7 @@ import {
 import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
 import { incremented, isWithinBounds } from './counters.js'
 import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.js'
+import { IdempotencyRecords } from './idempotency-records.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { keyOf } from './key-order.js'
 import { Leases, leaseBytes } from './leases.js'
@@ -92,6 +94,7 @@ export class KeyValueLaw implements Law {
   private bytesMax: number | null = null
   private prefixes = new PrefixLimits()
   private leases = new Leases()
+  private records = new IdempotencyRecords()
   private clock = UNSWEPT
   /** The writes of the current decree; null unless a transaction or `onChanges` needs them. */
   private written: Written[] | null = null
@@ -151,12 +154,33 @@ export class KeyValueLaw implements Law {
   ): Uint8Array {
     const read = readOperation(decree, this.level)
     if (typeof read === 'string') return encodeJson({ refused: read })
-    if (read.op === 'put' && !('lease' in read)) return this.applyPut(read, number)
+    const tag = this.level < IDEMPOTENCY_LEVEL ? null : tagOf(decree)
+    if (tag === null && read.op === 'put' && !('lease' in read)) return this.applyPut(read, number)
     const operation = 'then' in read ? withVersions(read, earlier) : read
     const attaches = isAttachedForm(decree)
-    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
-    if (typeof answer === 'string') return encodeJson({ refused: answer })
+    const carryOut = (): Answer => {
+      const result = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
+      return typeof result === 'string' ? { refused: result } : result
+    }
+    const answer = tag === null ? carryOut() : this.once(tag, operation, { number, time }, asker, carryOut)
+    if ('refused' in answer) return encodeJson(answer)
     return attaches ? encodeAttached(answer) : encodeJson(answer)
+  }
+
+  /** Applies an operation with a tag. On an `end`, the tag names the request for a lock that is being withdrawn. */
+  private once(tag: Tag, operation: Operation, now: Moment, owner: string | null, carryOut: () => Answer): Answer {
+    const { number, time } = now
+    if (operation.op !== 'end')
+      return this.records.once(
+        tag,
+        operation,
+        { owner, number, reading: readingOf(this.clock, time, this.level) },
+        carryOut,
+      )
+    const { lease, askedIn = 0 } = operation
+    // Another attempt may have told its caller of a grant, so a lease that has ever got its lock is not withdrawn.
+    const onlyWaits = this.hasLease(lease, owner) && this.leases.renewed(lease)?.locks.length === 0
+    return onlyWaits && this.records.withdraw(tag, lease, askedIn) ? carryOut() : { ended: false }
   }
 
   /**
@@ -213,6 +237,8 @@ export class KeyValueLaw implements Law {
         return leases.request(operation, now, (moreBytes) => this.refusalForLeases(moreBytes))
       case 'free':
         return { freed: leases.free(operation, now) }
+      case 'freeToken':
+        return leases.freeToken(operation, now)
       case 'unlock':
         return { released: leases.release(operation.lock, operation.lease, now) }
       default:
@@ -586,6 +612,7 @@ export class KeyValueLaw implements Law {
    */
   sweep(number: number, time: number, isFirst: boolean): number {
     this.clock = swept(this.clock, time, isFirst, this.level)
+    this.records.sweep(this.clock.at, (decree) => this.leases.has(decree))
     // Times are whole ms, so a key whose expiry equals the clock may have a fraction of a ms left, and is kept.
     const due = this.entries.endingBefore(this.clock.at, DELETED_MAX)
     this.telling(number, () => {
@@ -599,6 +626,11 @@ export class KeyValueLaw implements Law {
     return this.entries.expiringCount
   }
 
+  /** @internal How many records of idempotency keys there are, and their memory. */
+  get recordUse(): { readonly count: number; readonly bytes: number } {
+    return { count: this.records.size, bytes: this.records.usedBytes }
+  }
+
   /**
    * Returns how long ago, in ms, the earliest undeleted key expired; 0 if no key has expired.
    * @param time a decree timestamp; by default that of the last decree that checked for expired keys
@@ -608,10 +640,11 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * @internal Returns the ms from the decree timestamp `time` until the next key expires; negative if it already has.
+   * @internal Returns the ms from the decree timestamp `time` until the next key or idempotency record expires;
+   * negative if it already has, and infinite if there is none.
    */
   dueInMs(time: number): number {
-    return this.entries.firstEnd - readingOf(this.clock, time, this.level)
+    return Math.min(this.entries.firstEnd, this.records.firstEnd) - readingOf(this.clock, time, this.level)
   }
 
   /** @internal The timestamp from which the next sweep (the decree that deletes expired keys) measures elapsed time. */
@@ -713,7 +746,10 @@ export class KeyValueLaw implements Law {
     return this.entries.replacedBytes
   }
 
-  /** Copies the whole state in constant time. Decrees applied to the original or the copy do not affect the other. */
+  /**
+   * Copies the keys, leases and locks in constant time. Decrees applied to the original or the copy do not affect the
+   * other. The copy has no idempotency records.
+   */
   copy(): KeyValueLaw {
     const copy = this.copyOfKeys(true)
     copy.leases = this.leases.copy()
@@ -741,26 +777,27 @@ export class KeyValueLaw implements Law {
    *
    * 1. A header with the law's name and version. From feature level 2 on it adds the level and the memory limit. The
    *    TTL clock follows if it has started or prefixes have limits. Last comes `[prefix,bytes]` for each such limit.
-   * 2. The lines of {@link Leases.lines}.
+   * 2. The lines of {@link Leases.lines}, and those of {@link IdempotencyRecords.lines}.
    * 3. `[key,value,version]` for each key, in UTF-8 order. A key with a lease or a TTL has the lease, or 0, as a fourth
    *    value. A key with a TTL has its expiry time as a fifth.
    */
   snapshot(): Uint8Array {
-    return joined(piecesOf(this.lines()))
+    return joined(piecesOf(this.lines(this.records.lines())))
   }
 
   /** Returns {@link snapshot} as of this call, in lazily encoded chunks. Decrees may be applied meanwhile. */
   snapshotInPieces(): Iterable<Uint8Array> {
-    return piecesOf(this.copy().lines())
+    return piecesOf(this.copy().lines(this.records.lines()))
   }
 
-  private *lines(): Generator<readonly unknown[], undefined> {
+  private *lines(records: Iterable<readonly unknown[]>): Generator<readonly unknown[], undefined> {
     const { name, version, level, bytesMax } = this
     const { at, sweptAt } = this.clock
     const limits = this.prefixes.uses.map(({ prefix, limitBytes }) => [prefix, limitBytes])
     const clock = at + sweptAt + limits.length === 0 ? [] : [at, sweptAt]
     yield level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock, ...limits]
     yield* this.leases.lines()
+    yield* records
     for (const run of this.entries.inRuns(PIECE_BYTES)) for (const entry of run) yield lineOf(entry)
   }
 
@@ -779,6 +816,7 @@ export class KeyValueLaw implements Law {
         const store = reader.finish()
         this.prefixes = store.prefixes
         this.leases = store.leases
+        this.records = store.records
         this.entries = store.entries
         this.clock = store.clock
         this.units = store.units

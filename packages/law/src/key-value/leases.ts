@@ -6,6 +6,8 @@ import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/f
 import {
   type AnyLockRequest,
   type FreeLock,
+  type FreeToken,
+  type FreeTokenAnswer,
   type LockAnswer,
   type LockState,
   leaseEnded,
@@ -262,6 +264,14 @@ export class Leases {
     this.deprive(lease, name)
     this.locks.leave(name, lease, now)
     return true
+  }
+
+  /** Takes a lock from those that hold it with this token. Several readers lose it only with `all`. */
+  freeToken({ lock, token, all }: FreeToken, now: Moment): FreeTokenAnswer {
+    const holders = this.locks.holdersOf(lock).filter((holder) => holder.token === token)
+    const freed = holders.length === 1 || (all && holders.length > 0)
+    if (freed) for (const { lease } of holders) this.free({ op: 'free', lock, lease, token }, now)
+    return { freed, holders: holders.length }
   }
 
   private deprive(lease: number, name: string): void {

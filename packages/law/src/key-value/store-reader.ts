@@ -2,6 +2,7 @@ import { FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import type { Law } from '../law.js'
 import { isKey, isValue, isVersion, isWhole } from '../operations/fields.js'
 import { bytesOf, Entries, entryOf } from './entries.js'
+import { IdempotencyRecords } from './idempotency-records.js'
 import { isBefore } from './key-order.js'
 import { Leases } from './leases.js'
 import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
@@ -19,6 +20,7 @@ export class StoreReader {
   private readonly lines = new LineReader()
   private readonly entries = Entries.loading()
   private readonly leases = new Leases()
+  private readonly records = new IdempotencyRecords()
   private head: Head | null = null
   /** Empty before the first key. */
   private lastKey = ''
@@ -37,17 +39,21 @@ export class StoreReader {
 
   finish() {
     this.lines.finish()
-    const { head, leases, units, bytes } = this
+    const { head, leases, records, units, bytes } = this
     if (head === null) throw notASnapshot('its header is missing')
     const entries = this.entries.finish()
     if (entries === null) throw notASnapshot('a key occurs twice')
-    return { ...head, entries, leases, units, bytes }
+    return { ...head, entries, leases, records, units, bytes }
   }
 
   private addLine(line: Line, { level, prefixes }: Head): void {
     const [key, value, version, lease = 0, endsAt = 0] = line
     if (this.lastKey === '' && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
       if (!this.leases.read(line)) throw notASnapshot('a lease or a lock is malformed')
+      return
+    }
+    if (this.lastKey === '' && key === true) {
+      if (!this.records.read(line)) throw notASnapshot('an idempotency record is malformed')
       return
     }
     if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))

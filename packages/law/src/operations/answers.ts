@@ -2,8 +2,10 @@ import { decodeFields, type Fields, isValue, isVersion, isWhole, type Reason } f
 import {
   type EndAnswer,
   type FreeAnswer,
+  type FreeTokenAnswer,
   isEndAnswer,
   isFreeAnswer,
+  isFreeTokenAnswer,
   isLeaseAnswer,
   isLockAnswer,
   isLockState,
@@ -70,6 +72,7 @@ export type Answer =
   | LockAnswer
   | UnlockAnswer
   | FreeAnswer
+  | FreeTokenAnswer
   | LocksAnswer
   | ListAnswer
   | LockState
@@ -94,6 +97,8 @@ export const readEndAnswer = (answer: Uint8Array): EndAnswer | Refusal => readAn
 export const readLockAnswer = (answer: Uint8Array): LockAnswer | Refusal => readAnswer(answer, isLockAnswer)
 export const readUnlockAnswer = (answer: Uint8Array): UnlockAnswer | Refusal => readAnswer(answer, isUnlockAnswer)
 export const readFreeAnswer = (answer: Uint8Array): FreeAnswer | Refusal => readAnswer(answer, isFreeAnswer)
+export const readFreeTokenAnswer = (answer: Uint8Array): FreeTokenAnswer | Refusal =>
+  readAnswer(answer, isFreeTokenAnswer)
 export const readLocksAnswer = (answer: Uint8Array): LocksAnswer | Refusal => readAnswer(answer, isLocksAnswer)
 export const readListAnswer = (answer: Uint8Array): ListAnswer | Refusal => readAnswer(answer, isListAnswer)
 export const readLockState = (answer: Uint8Array): LockState | Refusal => readAnswer(answer, isLockState)

@@ -12,6 +12,8 @@ export interface GrantLease {
 export interface EndLease {
   readonly op: 'end'
   readonly lease: number
+  /** Only with a tag (idempotency.ts): the lease ends only if this decree was the last one with that tag. */
+  readonly askedIn?: number
 }
 /** Acquires a lock for a lease, or joins the lock's queue. */
 export interface LockRequest {
@@ -50,7 +52,12 @@ export interface FreeLock {
   readonly lease: number
   readonly token: number
 }
-export type LeaseOperation = GrantLease | EndLease | AnyLockRequest | Unlock | FreeLock
+/** Like `free` for a caller that knows only the token. If several readers have it, that needs `all`. */
+export interface FreeToken extends Omit<FreeLock, 'op' | 'lease'> {
+  readonly op: 'freeToken'
+  readonly all: boolean
+}
+export type LeaseOperation = GrantLease | EndLease | AnyLockRequest | Unlock | FreeLock | FreeToken
 
 export interface LeaseAnswer {
   readonly lease: number
@@ -77,6 +84,11 @@ export interface FreeAnswer {
   readonly freed: boolean
 }
 
+/** The answer to `freeToken`: how many leases held the lock with that token, and whether it was taken from them. */
+export interface FreeTokenAnswer extends FreeAnswer {
+  readonly holders: number
+}
+
 /** Returns the refusal for an operation whose lease has ended or never existed. */
 export const leaseEnded = (lease: number): Reason => `lease ${lease} has ended`
 
@@ -88,13 +100,17 @@ const BAD_TOKEN = 'a "token" is a whole number from 1'
 const BAD_WAIT = '"wait" is neither true nor false'
 
 export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseOperation>): LeaseOperation | Reason {
-  const { ttl, lease, lock, permits, value, wait, token } = fields
+  const { ttl, lease, lock, permits, value, wait, token, askedIn, all } = fields
   if (op === 'lease') {
     const isInRange = isVersion(ttl) && ttl >= LEASE_TTL_MS_MIN && ttl <= LEASE_TTL_MS_MAX
     return isInRange ? { op, ttl } : BAD_TTL
   }
+  if (op === 'freeToken') {
+    if (!isLock(lock)) return BAD_LOCK
+    return isVersion(token) ? { op, lock, token, all: all === true } : BAD_TOKEN
+  }
   if (!isVersion(lease)) return BAD_LEASE
-  if (op === 'end') return { op, lease }
+  if (op === 'end') return isVersion(askedIn) ? { op, lease, askedIn } : { op, lease }
   if (!isLock(lock)) return BAD_LOCK
   if (op === 'unlock') return { op, lock, lease }
   if (op === 'free') return isVersion(token) ? { op, lock, lease, token } : BAD_TOKEN
@@ -121,6 +137,8 @@ export const isLeaseAnswer = (fields: Fields<LeaseAnswer>): boolean => isVersion
 export const isEndAnswer = (fields: Fields<EndAnswer>): boolean => typeof fields.ended === 'boolean'
 export const isUnlockAnswer = (fields: Fields<UnlockAnswer>): boolean => typeof fields.released === 'boolean'
 export const isFreeAnswer = (fields: Fields<FreeAnswer>): boolean => typeof fields.freed === 'boolean'
+export const isFreeTokenAnswer = (fields: Fields<FreeTokenAnswer>): boolean =>
+  isFreeAnswer(fields) && isWhole(fields.holders)
 export const isLockAnswer = ({ token, waiting }: Fields<LockAnswer>): boolean =>
   isVersion(token) || (token === null && (waiting === undefined || isVersion(waiting)))
 

@@ -2,6 +2,7 @@ import { encodeUtf8 } from '../encoding.js'
 import {
   EXPIRY_LEVEL,
   FIRST_LEVEL,
+  IDEMPOTENCY_LEVEL,
   LATEST_LEVEL,
   LEASES_LEVEL,
   LOCK_MODES_LEVEL,
@@ -22,6 +23,7 @@ import {
   type Reason,
   startsWith,
 } from './fields.js'
+import { tagOf } from './idempotency.js'
 import { type LeaseOperation, leaseOperationOf } from './lease-operations.js'
 import { namesOf, type Row, type Shown, writes } from './row.js'
 import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.js'
@@ -151,6 +153,13 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     shown: { prefix: 'string' },
     text: ({ prefix, bytes }) => `limitPrefix ${prefix} ${JSON.stringify(bytes)}`,
   },
+  freeToken: {
+    level: IDEMPOTENCY_LEVEL,
+    read: (fields) => leaseOperationOf('freeToken', fields),
+    accesses: ({ lock }) => writes('the lock', lock),
+    shown: { lock: 'string', token: 'number' },
+    text: ({ lock, token }) => `free ${lock} with token ${token}`,
+  },
 }
 
 function transactionRows() {
@@ -251,16 +260,18 @@ export const nameOfOperation = (body: Uint8Array): Operation['op'] | undefined =
   HEADS.find(({ start }) => startsWith(body, start))?.op
 
 /**
- * A cheap check whether a request may set a TTL. Before proposing such a request, the president brings the TTL clock up
+ * A cheap check whether a request may set a TTL, or leave an idempotency record. Before proposing such a request, the president brings the TTL clock up
  * to date with a `sweep` decree.
  */
-export const maySetTtl = (body: Uint8Array): boolean => TTL_HEADS.some((head) => hasHead(body, head))
+export const maySetTtl = (body: Uint8Array): boolean =>
+  TTL_HEADS.some((head) => hasHead(body, head)) || tagOf(body) !== null
 
 /**
  * Returns the feature level that a body's operation needs. It checks only the first bytes, as the client library writes
  * them. Any other body gets `FIRST_LEVEL`, and is left for the law to judge.
  */
 export function levelOfOperation(body: Uint8Array): number {
+  if (tagOf(body) !== null) return IDEMPOTENCY_LEVEL
   if (startsWith(body, LEASED_PUT_START)) return LEASES_LEVEL
   return HEADS.find((head) => hasHead(body, head))?.level ?? FIRST_LEVEL
 }

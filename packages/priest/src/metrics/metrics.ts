@@ -123,6 +123,8 @@ function ofCitizens({ status, counts, member, citizens, storeRefusals }: Metrics
     gauge('paxon_leases', law?.leaseCount, 'Leases that have not ended.'),
     gauge('paxon_locks', law?.lockCount.locks, 'Locks that somebody holds or waits for.'),
     gauge('paxon_lock_waiters', law?.lockCount.waiters, 'Places in the queues of all locks.'),
+    gauge('paxon_idempotency_records', law?.recordUse.count, 'Idempotency keys that are remembered.'),
+    gauge('paxon_idempotency_bytes', law?.recordUse.bytes, 'Memory that their records take.'),
     gauge('paxon_keys', store?.keys, 'Keys in the store.'),
     gauge('paxon_keys_expiring', law?.expiringCount, 'Keys that have a time to live.'),
     gauge(

@@ -37,6 +37,8 @@ export class CitizenConnection implements Requester, Watcher {
   /** What the citizen's secret permits; null means everything. Replaced when its account gains rights. */
   rights: Rights | null
   readonly record: ClientRecord
+  /** Whether this is a citizen of the priest's own HTTP API. */
+  isOfHttp = false
   gone = false
   /** Number of unanswered requests. */
   openRequests = 0

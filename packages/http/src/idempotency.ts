@@ -1,0 +1,96 @@
+import { hash } from 'node:crypto'
+import type { Once } from '@paxon/citizen'
+import {
+  FINGERPRINT_CHARS,
+  ID_REUSED,
+  KEPT_RESULT_CHARS_MAX,
+  ONCE_ID_CHARS,
+  type OnceRefusal,
+  REPEATED,
+  type Repeated,
+  type Tag,
+} from '@paxon/law'
+import type { HttpExchange } from '@paxon/messenger'
+import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import { HttpError, KeyReused } from './error-statuses.js'
+import { IDEMPOTENCY_KEY_CHARS_MAX } from './limits.js'
+
+// The header `Idempotency-Key`, after the IETF draft of that name.
+
+/** Go resends a write that has either header. */
+export const KEY_HEADERS = ['idempotency-key', 'x-idempotency-key'] as const
+export const REPLAYED_HEADER = 'idempotent-replayed'
+
+/** A string of RFC 8941, or the same characters without quotation marks. Two headers arrive joined by a comma. */
+const KEY = /^(?:"((?:[ !#-[\]-~]|\\["\\])+)"|([!#-+\--~][ !#-+\--~]*))$/
+
+/** Returns a request's key; null if it has none. @throws ParliamentError BAD_REQUEST */
+export function idempotencyKeyOf(exchange: HttpExchange): string | null {
+  const [key = null, other = key] = KEY_HEADERS.flatMap((name) => {
+    const text = exchange.header(name)
+    return text === undefined ? [] : keyIn(text)
+  })
+  if (key !== other) throw badRequest('Idempotency-Key and X-Idempotency-Key differ: send one of them.')
+  return key
+}
+
+function keyIn(text: string): string {
+  const [, inQuotes, bare] = KEY.exec(text) ?? []
+  const key = inQuotes?.replace(/\\(.)/g, '$1') ?? bare
+  if (key !== undefined && key.length <= IDEMPOTENCY_KEY_CHARS_MAX) return key
+  throw badRequest(
+    `The header Idempotency-Key is ${quoted(text)}: it must be one key of 1 to ${IDEMPOTENCY_KEY_CHARS_MAX} printable ASCII characters, such as a UUID.`,
+  )
+}
+
+/** The error of a repeat whose first result was too large to keep. */
+export class ResultLost extends HttpError {
+  /** Whether the request's conditions held. */
+  readonly ok: boolean
+
+  constructor(decree: number, ok: boolean) {
+    const what = `The request was carried out by decree ${decree}, and its conditions ${ok ? 'held' : 'did not hold'}.`
+    const why = `Its result had more than ${KEPT_RESULT_CHARS_MAX} characters, so it was not kept: read the keys.`
+    super(410, 'STATE_GONE', `${what} ${why}`, [], 'unknown')
+    this.ok = ok
+  }
+}
+
+/** One attempt of a request with a key. */
+export class KeyedRequest implements Once {
+  /** Whether its last write had been carried out before. */
+  isReplay = false
+  private readonly key: string
+  private readonly entry: string | null
+  private readonly fingerprint: string
+
+  /**
+   * @param entry the caller's account or rights-file entry, since each has its own keys
+   * @param request the route and its arguments, without those that only say how long this attempt may take
+   */
+  constructor(key: string, entry: string | null, request: unknown) {
+    this.key = key
+    this.entry = entry
+    this.fingerprint = digestOf(request, FINGERPRINT_CHARS)
+  }
+
+  tagOf(step: number): Tag {
+    return { id: digestOf([this.entry, this.key, step], ONCE_ID_CHARS), fingerprint: this.fingerprint }
+  }
+
+  answered(refusal: OnceRefusal | null): Repeated | null {
+    this.isReplay = refusal?.refused === REPEATED
+    if (refusal === null) return null
+    if (refusal.refused === ID_REUSED) throw new KeyReused()
+    if (refusal.refused !== REPEATED)
+      throw new ParliamentError(
+        'OVERLOADED',
+        'There is no room for the record of another Idempotency-Key: try again when older ones have expired.',
+      )
+    if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer.ok)
+    return refusal
+  }
+}
+
+const digestOf = (json: unknown, chars: number): string =>
+  hash('sha256', JSON.stringify(json), 'base64url').slice(0, chars)

@@ -1,0 +1,349 @@
+import { KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
+import { httpToken } from '@paxon/messenger'
+import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
+import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.js'
+import { refused } from '../../../testing/http/http-island.js'
+import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.js'
+import type { HostOptions } from '../../../testing/priest/host.js'
+import { Island } from '../../../testing/priest/island.js'
+
+/** Requests with an `Idempotency-Key`, and what a priest does when a caller hangs up. */
+
+const NAMES = ['alpha', 'beta', 'gamma']
+const REPLAYED = { 'idempotent-replayed': 'true' }
+
+async function setUp(more: HostOptions = {}, names = NAMES) {
+  const doors = new MemoryDoors()
+  const options = { http: doors.http, ...more }
+  const island = await Island.foundedWith(options, ...names)
+  await island.pass(300)
+  const done = <T>(call: Promise<T>) => settled(island, call, 60_000)
+  const send = (at: string, line: string, body: string | object, key?: string, headers = {}) =>
+    doors.send(at, line, body, { ...(key !== undefined && { 'idempotency-key': key }), ...headers })
+  const ask = (...request: Parameters<typeof send>) => done(send(...request).reply)
+  const cutOff = (name: string, isCut = true) => {
+    for (const other of names.filter((each) => each !== name))
+      for (const [from, to] of [
+        [name, other],
+        [other, name],
+      ] as const)
+        if (isCut) island.hub.cut(from, to)
+        else island.hub.mend(from, to)
+  }
+  const citizen = citizenOf(island, names)
+  return { island, options, done, send, ask, cutOff, citizen }
+}
+
+const sameAs = ({ status, json }: Reply) => ({ status, json, headers: REPLAYED })
+
+describe('a repeat at another priest gets the first result, and changes nothing', () => {
+  const LONG = '"'.repeat(2 * KEPT_RESULT_CHARS_MAX)
+  test.each<[string, string | object, number, Record<string, string>?]>([
+    ['PUT /v1/keys/a?ttlMs=600000', 'new', 200],
+    ['PUT /v1/keys/a', LONG, 200],
+    ['PUT /v1/keys/b', 'claimed', 200, { 'if-none-match': '*' }],
+    ['PUT /v1/keys/a', 'claimed', 412, { 'if-none-match': '*' }],
+    ['PUT /v1/keys/a', 'second guess', 200, { 'if-match': '*', 'if-none-match': '"1", "999"' }],
+    ['DELETE /v1/keys/a', '', 200],
+    ['DELETE /v1/keys/b', '', 412, { 'if-match': '*' }],
+    ['POST /v1/put', { key: 'a', value: 'new' }, 200],
+    ['POST /v1/delete', { key: 'a' }, 200],
+    ['POST /v1/cas', { key: 'b', ifAbsent: true, to: LONG }, 200],
+    ['POST /v1/cas', { key: 'a', if: 'other', to: 'new' }, 200],
+    ['POST /v1/increment', { key: 'b', by: 700 }, 200],
+    ['POST /v1/increment', { key: 'a' }, 422],
+    ['POST /v1/transact', { if: [{ key: 'b', is: null }], then: [{ increment: 'b' }, { get: 'a' }] }, 200],
+  ])('%s, case %#', async (line, body, status, headers = {}) => {
+    const { ask, done, citizen } = await setUp()
+    await done(citizen.put('a', 'old'))
+    const first = await ask('alpha', line, body, '"k 1"', headers)
+    expect([first.status, first.headers['idempotent-replayed']]).toEqual([status, undefined])
+    await done(citizen.putAll(Object.entries({ a: '1', b: '1' })))
+    const before = await done(citizen.page({}))
+    expect(await ask('beta', line, body, 'k 1', headers)).toMatchObject(sameAs(first))
+    expect((await done(citizen.page({}))).entries).toEqual(before.entries)
+  })
+
+  test.each([1, 3])('unlock by token, with %i holders', async (count) => {
+    const { ask, done, citizen } = await setUp()
+    const writer = await done(citizen.acquire('l'))
+    const lock = { name: 'l', ttlMs: 60_000, mode: 'shared' }
+    const readers = Array.from({ length: count }, () => citizen.acquire('l', { mode: 'shared' }))
+    while ((await done(citizen.lockStatus('l'))).waiting.length < count);
+    await done(Promise.resolve(writer?.release()))
+    const token = (await done(Promise.all(readers)))[0]?.token
+    if (count > 1)
+      expect(await ask('alpha', 'POST /v1/unlock', { name: 'l', token }, 'j')).toMatchObject(
+        refused(400, 'BAD_REQUEST'),
+      )
+    const unlock = { name: 'l', token, all: true }
+    const first = await ask('alpha', 'POST /v1/unlock', unlock, 'k')
+    expect(first.json).toMatchObject({ freed: count })
+    await ask('alpha', 'POST /v1/lock', lock)
+    expect(await ask('beta', 'POST /v1/unlock', unlock, 'k')).toMatchObject(sameAs(first))
+    expect((await done(citizen.lockStatus('l'))).holders).toHaveLength(1)
+  })
+})
+
+test('concurrent attempts count once, and a replay is no change in the history or for a watch', async () => {
+  const { send, done, citizen } = await setUp()
+  const events = citizen.watch({ key: 'n' })
+  await done(events.next())
+  const all = await done(Promise.all(NAMES.map((at) => send(at, 'POST /v1/increment', { key: 'n' }, 'k').reply)))
+  expect(new Set(all.map(({ text }) => text)).size).toBe(1)
+  const { version } = await done(citizen.put('n', 'last'))
+  const changes = async () => {
+    const found: unknown[] = []
+    for await (const { value } of citizen.history({ key: 'n' })) found.push(value)
+    for await (const event of events) {
+      if ('changes' in event) found.push(...event.changes.map(({ value }) => value))
+      if (event.decree >= version) return found
+    }
+  }
+  expect(await done(changes())).toEqual(['1', 'last', '1', 'last'])
+})
+
+test('records survive an election, snapshots and a restart of all priests', async () => {
+  const { island, options, ask, done, citizen } = await setUp({ snapshotIntervals: { decrees: 5 } })
+  const first = await ask('alpha', 'POST /v1/increment', { key: 'n' }, 'k')
+  for (let i = 0; i < 20; i++) await done(citizen.put('other', `${i}`))
+  await island.until(() => NAMES.every((name) => (island.host(name).status.snapshot?.decree ?? 0) > first.json.decree))
+  for (const name of NAMES) island.host(name).kill()
+  for (const name of ['beta', 'gamma']) void island.host(name).start(options)
+  await island.pass(300)
+  expect(await ask('gamma', 'POST /v1/increment', { key: 'n' }, 'k')).toMatchObject(sameAs(first))
+})
+
+test('a record lasts ten minutes, and then a sweep drops it', async () => {
+  const { island, ask } = await setUp({}, ['alpha'])
+  const count = async () => (await ask('alpha', 'POST /v1/increment', { key: 'n' }, 'k')).json.value
+  const pass = async (ms: number) => {
+    for (let left = ms; left > 0; left -= 20) {
+      island.clock.advance(20)
+      await island.pass(0)
+    }
+  }
+  await count()
+  await pass(RECORD_MS - 1_000)
+  expect(await count()).toBe(1)
+  await pass(4_000)
+  expect(await island.host('alpha').priest.metrics()).toContain('paxon_idempotency_records 0')
+  expect(await count()).toBe(2)
+})
+
+test('a key belongs to one request, whatever its spelling and its limits on time', async () => {
+  const { ask } = await setUp()
+  const first = await ask('alpha', 'POST /v1/increment', '{"key":"n","by":2}', 'k')
+  const respelt = '{ "deadlineMs": 900, "by": 2, "key": "n" }'
+  expect(await ask('beta', 'POST /v1/increment', respelt, undefined, { 'x-idempotency-key': 'k' })).toMatchObject(
+    sameAs(first),
+  )
+  for (const [line, body] of [
+    ['POST /v1/increment', { key: 'n', by: 3 }],
+    ['POST /v1/delete', { key: 'n' }],
+    ['POST /v1/lease', {}],
+    ['POST /v1/lock', { name: 'n' }],
+  ] as const)
+    expect(await ask('beta', line, body, 'k')).toMatchObject(refused(422, 'IDEMPOTENCY_KEY_REUSED'))
+  await ask('alpha', 'PUT /v1/keys/a', 'x', 'p')
+  for (const [line, body, headers] of [
+    ['PUT /v1/keys/a', 'y', {}],
+    ['PUT /v1/keys/b', 'x', {}],
+    ['PUT /v1/keys/a', 'x', { 'if-match': '*' }],
+  ] as const)
+    expect((await ask('beta', line, body, 'p', headers)).status).toBe(422)
+})
+
+test('a key that is no single text is refused, but only where it counts', async () => {
+  const { ask } = await setUp({}, ['alpha'])
+  for (const key of ['', '""', '"open', 'a, b', '"a", "b"', 'é', 'k'.repeat(256)])
+    expect(await ask('alpha', 'PUT /v1/keys/a', '', key)).toMatchObject(refused(400, 'BAD_REQUEST', /Idempotency-Key/))
+  expect((await ask('alpha', 'PUT /v1/keys/a', '', 'a', { 'x-idempotency-key': 'b' })).status).toBe(400)
+  expect((await ask('alpha', 'PUT /v1/keys/a', '', `"${'\\"'.repeat(255)}"`)).status).toBe(200)
+  expect((await ask('alpha', 'GET /v1/keys/a', '', '')).status).toBe(200)
+  expect((await ask('alpha', 'POST /v1/end', { lease: 1 }, 'used')).status).toBe(200)
+})
+
+test('a result that is too large to keep still prevents a second effect', async () => {
+  const { ask, done, citizen } = await setUp()
+  await done(citizen.put('large', 'x'.repeat(KEPT_RESULT_CHARS_MAX)))
+  const transaction = { then: [{ increment: 'n' }, { get: 'large' }] }
+  const { json } = await ask('alpha', 'POST /v1/transact', transaction, 'k')
+  expect(await ask('beta', 'POST /v1/transact', transaction, 'k')).toMatchObject(
+    refused(410, 'STATE_GONE', new RegExp(`decree ${json.decree}\\b.* held`), 'unknown'),
+  )
+  expect((await done(citizen.get('n'))).value).toBe('1')
+  for (const at of NAMES)
+    expect((await ask(at, 'PUT /v1/keys/large', 'mine', 'claim', { 'if-none-match': '*' })).status).toBe(412)
+})
+
+test.each<[string, HostOptions, RegExp]>([
+  ['at level 9', { holdLevel: 9 }, /level 10/],
+  ['with a subclass of the store', { law: new (class extends KeyValueLaw {})() }, /built-in/],
+])('%s the header is refused, and nothing is written', async (_, options, text) => {
+  const { ask, done, citizen } = await setUp(options, ['alpha'])
+  for (const [line, body] of [
+    ['PUT /v1/keys/a', 'x'],
+    ['POST /v1/lock', { name: 'l' }],
+  ] as const)
+    expect(await ask('alpha', line, body, 'k')).toMatchObject(refused(400, 'BAD_REQUEST', text))
+  expect((await done(citizen.get('a'))).value).toBeNull()
+})
+
+test('each account has its own keys, and gets no replay after it has lost the right', async () => {
+  const doors = new MemoryDoors()
+  const island = await RightsIsland.with({ a: { write: ['n', 'own'] }, b: { write: ['n'] } }, () => ({
+    http: doors.http,
+  }))
+  const count = (secret: string) => {
+    const headers = { 'idempotency-key': 'k', authorization: `Bearer ${httpToken(secret)}` }
+    return settled(island, doors.send('alpha', 'POST /v1/increment', { key: 'n' }, headers).reply)
+  }
+  const values = []
+  for (const secret of [secretOf('a'), secretOf('b'), SECRET, secretOf('a')])
+    values.push((await count(secret)).json.value)
+  expect(values).toEqual([1, 2, 3, 1])
+  island.setRights({ a: { write: ['own'] } })
+  expect(await count(secretOf('a'))).toMatchObject(refused(403, 'FORBIDDEN'))
+  const forged = withTag(putBody('own', ''), { id: 'i'.repeat(16), fingerprint: 'f'.repeat(8) })
+  expect(await failure(island, island.as('a').propose(forged))).toEqual(said('FORBIDDEN', 'none', /HTTP/))
+  island.closeCitizens()
+})
+
+describe('a lease or a lock', () => {
+  const BOB = { name: 'l', ttlMs: 10_000, value: 'bob' }
+
+  async function behindAda() {
+    const all = await setUp()
+    const held = await all.done(all.citizen.acquire('l'))
+    const state = async () => {
+      const { holders, waiting } = await all.done(all.citizen.lockStatus('l'))
+      return { holders: holders.map(({ value }) => value), waiting }
+    }
+    return { ...all, state, release: () => all.done(Promise.resolve(held?.release())) }
+  }
+
+  test.each([
+    ['lease', { ttlMs: 10_000 }],
+    ['lock', BOB],
+  ])('a repeated request for a %s gets the same one, with time that it really has', async (route, body) => {
+    const { island, ask } = await setUp()
+    const first = await ask('alpha', `POST /v1/${route}`, body, 'k')
+    await island.pass(9_000)
+    const again = await ask('beta', `POST /v1/${route}`, body, 'k')
+    expect(again).toMatchObject({ headers: REPLAYED, json: { ...first.json, validMs: expect.any(Number) } })
+    await island.pass(again.json.validMs)
+    expect((await ask('gamma', 'POST /v1/renew', { lease: first.json.lease })).status).toBe(200)
+  })
+
+  test.each(['ended', 'expired', 'freed'])(
+    'a lock that was %s is not said to be held, nor taken again',
+    async (how) => {
+      const { island, ask, done, citizen } = await setUp()
+      const { lease, token } = (await ask('alpha', 'POST /v1/lock', BOB, 'k')).json
+      if (how === 'ended') await ask('alpha', 'POST /v1/end', { lease })
+      else if (how === 'freed') await done(citizen.freeLock('l', { token }))
+      else await island.pass(12_000)
+      expect(await ask('beta', 'POST /v1/lock', BOB, 'k')).toMatchObject(refused(410, 'LEASE_ENDED'))
+      expect((await done(citizen.lockStatus('l'))).holders).toEqual([])
+    },
+  )
+
+  test.each(['waits', 'was granted'])('after a hang-up, a repeat finds its place that %s', async (what) => {
+    const { island, send, done, state, release } = await behindAda()
+    const first = send('alpha', 'POST /v1/lock', BOB, 'k')
+    await island.pass(200)
+    send('alpha', 'POST /v1/lock', { ...BOB, value: 'eve' })
+    await island.pass(200)
+    first.hangUp()
+    await island.pass(1_000)
+    if (what === 'was granted') await release()
+    const again = send('beta', 'POST /v1/lock', BOB, 'k').reply
+    await island.pass(1_000)
+    if (what === 'waits') await release()
+    expect((await done(again)).status).toBe(200)
+    expect(await state()).toEqual({ holders: ['bob'], waiting: ['eve'] })
+  })
+
+  test.each([0, 500])('after a wait of %i ms the place is gone, and a repeat asks anew', async (waitMs) => {
+    const { ask, state, release } = await behindAda()
+    expect(await ask('alpha', 'POST /v1/lock', { ...BOB, waitMs }, 'k')).toMatchObject(refused(409, 'LOCKED'))
+    expect((await state()).waiting).toEqual([])
+    await release()
+    expect((await ask('beta', 'POST /v1/lock', { ...BOB, waitMs }, 'k')).status).toBe(200)
+  })
+
+  test('a repeat with waitMs 0 gives up the place of an earlier attempt', async () => {
+    const { island, send, ask, state } = await behindAda()
+    const first = send('alpha', 'POST /v1/lock', BOB, 'k')
+    await island.pass(200)
+    first.hangUp()
+    expect((await ask('beta', 'POST /v1/lock', { ...BOB, waitMs: 0 }, 'k')).status).toBe(409)
+    expect((await state()).waiting).toEqual([])
+  })
+
+  describe.each(['place', 'grant'])('an attempt whose priest was frozen leaves the %s of its repeat', (what) => {
+    test.each(['hangs up', 'times out'])('when it %s', async (how) => {
+      const { island, send, done, state, release } = await behindAda()
+      const { follower, president } = island
+      const first = send(follower.name, 'POST /v1/lock', { ...BOB, waitMs: 2_000 }, 'k')
+      await island.pass(200)
+      follower.freeze()
+      const again = send(president.name, 'POST /v1/lock', BOB, 'k').reply
+      await island.pass(1_000)
+      if (what === 'grant') await release()
+      await island.pass(2_000)
+      follower.thaw()
+      if (how === 'hangs up') first.hangUp()
+      else expect((await done(first.reply)).status).toBe(what === 'grant' ? 200 : 504)
+      await island.pass(2_000)
+      if (what === 'place') await release()
+      const { lease, token } = (await done(again)).json
+      expect(await state()).toEqual({ holders: ['bob'], waiting: [] })
+      expect((await done(send(president.name, 'POST /v1/renew', { lease, token }).reply)).status).toBe(200)
+    })
+  })
+
+  test.each([undefined, 'k'])('an outcome of none is true if the withdrawal is cut off (key: %s)', async (key) => {
+    const { island, send, done, cutOff } = await behindAda()
+    const { name } = island.follower
+    const asking = send(name, 'POST /v1/lock', { ...BOB, ttlMs: 60_000, waitMs: 2_000 }, key).reply
+    await island.pass(1_000)
+    cutOff(name)
+    expect(await done(asking)).toMatchObject(refused(504, 'OUTCOME_UNKNOWN', /may still/, 'unknown'))
+  })
+
+  test('a priest that leaves keeps the place for a repeat, and says so', async () => {
+    const { island, send, done, state } = await behindAda()
+    const { follower } = island
+    const asking = send(follower.name, 'POST /v1/lock', BOB, 'k').reply
+    await island.pass(200)
+    void follower.priest.leave()
+    expect((await done(asking)).status).toBe(504)
+    expect((await state()).waiting).toEqual(['bob'])
+  })
+})
+
+test('a priest stops retrying a write whose caller has hung up, but not the end of a lease', async () => {
+  const { island, send, ask, cutOff } = await setUp()
+  const [president, follower] = [island.president.name, island.follower.name]
+  const { lease } = (await ask(follower, 'POST /v1/lease', { ttlMs: 600_000 })).json
+  cutOff(follower)
+  await island.pass(3_000)
+  const sent = [send(follower, 'PUT /v1/keys/order', 'paid'), send(follower, 'POST /v1/end', { lease })]
+  await island.pass(1_000)
+  for (const { hangUp } of sent) hangUp()
+  await ask(president, 'PUT /v1/keys/order', 'shipped')
+  await island.pass(3_000)
+  cutOff(follower, false)
+  await island.pass(5_000)
+  expect((await ask(president, 'GET /v1/keys/order', '')).text).toBe('shipped')
+  expect((await ask(president, 'POST /v1/renew', { lease })).status).toBe(410)
+})
+
+test('a weak ETag is named as the cause of a 412', async () => {
+  const { ask } = await setUp({}, ['alpha'])
+  const { etag } = (await ask('alpha', 'PUT /v1/keys/a', '1')).headers
+  const tried = await ask('alpha', 'PUT /v1/keys/a', '2', undefined, { 'if-match': `W/${etag}` })
+  expect(tried).toMatchObject(refused(412, 'REFUSED_BY_LAW', /weak.*proxy/))
+})
