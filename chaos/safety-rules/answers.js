@@ -97,6 +97,26 @@ export const ANSWERS = [
     test: ['packages/http/test/statuses.test.ts', 'is 504 if and only if its outcome is unknown'],
   },
   {
+    name: 'no-record',
+    edit: ['packages/law/src/key-value/idempotency-records.ts', 'if (known !== undefined) {', 'if (false) {'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'concurrent attempts count once'],
+  },
+  {
+    name: 'replay-without-renewal',
+    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'await this.#renew(lease, options)', ''],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'with time that it really has'],
+  },
+  {
+    name: 'withdrawn-by-any-attempt',
+    edit: ['packages/law/src/key-value/idempotency-records.ts', ' || known.askedIn !== askedIn', ''],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'an attempt whose priest was frozen'],
+  },
+  {
+    name: 'unwithdrawn-as-none',
+    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'return this.#placed.size > 0', 'return false'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'an outcome of none is true'],
+  },
+  {
     name: 'kept-result-replaced',
     edit: ['packages/citizen/src/locks/run-once.ts', '[{ key, version: reserved.decree }]', '[]'],
     test: ['packages/citizen/test/locks/run-once.heavy.test.ts', 'a kept result stays'],

@@ -1,3 +1,4 @@
+import { NO_RETRY } from '@paxon/citizen'
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
 import { DoorFull } from './error-statuses.js'
@@ -130,7 +131,7 @@ export class Callers {
     caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
-    caller.closing.abort()
+    caller.closing.abort(NO_RETRY)
     caller.record?.leave()
   }
 }

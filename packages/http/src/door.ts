@@ -182,7 +182,17 @@ export class Door implements HttpDoor {
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const { citizen, writes } = this.clientOf(bearer)
     request.writes = writes
-    await route.serve({ citizen, request, streams: this.streams, condition, idempotencyKey, key, query, body })
+    await route.serve({
+      citizen,
+      request,
+      streams: this.streams,
+      host: this.host,
+      condition,
+      idempotencyKey,
+      key,
+      query,
+      body,
+    })
     if (route.writes) record?.passed(key.length + body.length, request.wasHeld)
   }
 

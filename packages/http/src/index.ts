@@ -13,6 +13,8 @@
  * - shares.ts bounds the large requests in flight per client program.
  * - limited-writes.ts and time-ahead.ts queue or reject the writes of rate-limited accounts.
  *
+ * idempotency.ts turns the header `Idempotency-Key` into the tags by which the law carries out a write only once.
+ *
  * watch-and-lock-streams.ts and history-and-past.ts stream responses as lines of JSON, and use relays.ts for history
  * that only other priests still have.
  *

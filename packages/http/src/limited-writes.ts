@@ -1,4 +1,4 @@
-import type { Citizen } from '@paxon/citizen'
+import { type Citizen, NO_RETRY } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
 import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
@@ -75,7 +75,7 @@ export class AccountWrite {
   /** Stops the retries of a write whose caller has gone. */
   abandon(): void {
     this.isWithdrawn = true
-    this.withdrawal.abort()
+    this.withdrawal.abort(NO_RETRY)
   }
 
   withdraw(refusal: ParliamentError): void {

@@ -1,5 +1,6 @@
 import { Citizen, type HandedWrites } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
+import type { HttpHost } from '@paxon/priest'
 import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
 import { noteKey } from './counting.js'
@@ -37,6 +38,7 @@ export interface RouteCall {
   readonly citizen: Citizen
   readonly request: OpenRequest
   readonly streams: Streams
+  readonly host: HttpHost
   readonly condition: Precondition | null
   /** Null if the request has none, or its route needs none. */
   readonly idempotencyKey: string | null

@@ -399,8 +399,24 @@ const OF_LOCKS: readonly Route[] = [
   ),
 ]
 
+const OF_PRIESTS = byUrl(
+  {
+    method: 'GET',
+    path: '/v1/priests',
+    id: 'priests',
+    summary: 'Lists the addresses of the priests, as far as this one knows them. It needs no majority.',
+    takes: z.strictObject({}),
+    gives: z.object({ priests: s.listOf(z.object({ name: z.string(), url: z.string() })) }),
+    answerType: JSON_TYPE,
+  },
+  async ({ request, host }) =>
+    request.json({
+      priests: [...(host.priests?.() ?? [])].map(([name, url]) => ({ name, url: url.replace(/^ws/, 'http') })),
+    }),
+)
+
 /** All routes, documented in docs/reference/HTTP.md. */
-export const ROUTES: readonly Route[] = [...OF_KEYS, ...OF_LOCKS]
+export const ROUTES: readonly Route[] = [...OF_KEYS, ...OF_LOCKS, OF_PRIESTS]
 
 const KEYS = KEY_PATH.replace('{key}', '')
 const BY_PATH = new Map(ROUTES.map(({ path }) => [path, ROUTES.filter((route) => route.path === path)]))

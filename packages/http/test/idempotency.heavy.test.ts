@@ -341,9 +341,23 @@ test('a priest stops retrying a write whose caller has hung up, but not the end 
   expect((await ask(president, 'POST /v1/renew', { lease })).status).toBe(410)
 })
 
+test('a write whose caller hangs up at once still gets its first attempt', async () => {
+  const { island, send, ask } = await setUp()
+  send(island.follower.name, 'PUT /v1/keys/a', 'sent').hangUp()
+  await island.pass(500)
+  expect((await ask('alpha', 'GET /v1/keys/a', '')).text).toBe('sent')
+})
+
 test('a weak ETag is named as the cause of a 412', async () => {
   const { ask } = await setUp({}, ['alpha'])
   const { etag } = (await ask('alpha', 'PUT /v1/keys/a', '1')).headers
   const tried = await ask('alpha', 'PUT /v1/keys/a', '2', undefined, { 'if-match': `W/${etag}` })
   expect(tried).toMatchObject(refused(412, 'REFUSED_BY_LAW', /weak.*proxy/))
+})
+
+test('a priest lists the addresses of all, also without a majority', async () => {
+  const { ask, cutOff } = await setUp()
+  cutOff('beta')
+  const { priests } = (await ask('beta', 'GET /v1/priests', '')).json
+  expect(priests).toEqual(expect.arrayContaining(NAMES.map((name) => ({ name, url: `http://${name}:4701` }))))
 })

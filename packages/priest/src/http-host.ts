@@ -50,6 +50,8 @@ export interface HttpHost {
   peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */
   urls(): readonly string[]
+  /** The addresses at which clients reach the priests, by name. Priests that were removed are left out. */
+  priests?(): ReadonlyMap<string, string>
   /** The last decree that the priest's law has applied. */
   applied(): number
   /** Whether the priest hears a president, and its law may be read. */

@@ -272,6 +272,7 @@ const HTTP: Readonly<Record<string, readonly (readonly [needs: keyof typeof ALLO
     ['all keys', ''],
   ],
   unlock: [['to write', { name: 'a/l', token: 1, lease: 1 }]],
+  priests: [['nothing', '']],
 }
 
 describe('over HTTP', () => {
