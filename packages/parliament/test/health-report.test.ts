@@ -174,7 +174,7 @@ test.each<[string, StatusLine[], Evidence, code: string | null, problems: string
     false,
   ],
   ['a founder wants no seat', rollOfOne({ noSeat: true }), FOUNDERS, null, [], true],
-  ['a founder is too old to tell', rollOfOne({}), FOUNDERS, null, [], true],
+  ['a founder does not tell whether it wants a seat', rollOfOne({}), FOUNDERS, null, [], true],
   ['a founder is wanted', rollOfOne({ noSeat: false }, { wanted: NAMES }), FOUNDERS, null, [], true],
   [
     'a founder was removed',
