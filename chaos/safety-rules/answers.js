@@ -77,6 +77,16 @@ export const ANSWERS = [
     test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'is an unknown outcome, which is never tried again'],
   },
   {
+    name: 'overtaking-in-turn',
+    edit: ['packages/priest/src/requests/key-turns.ts', 'footprint.meets(access)', 'false'],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'writes that share a key keep their order'],
+  },
+  {
+    name: 'release-before-parked-write',
+    edit: ['packages/priest/src/requests/key-turns.ts', 'mayBeRelease(asked.body) || ', ''],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a release neither waits nor overtakes'],
+  },
+  {
     name: 'unchecked-plain-get',
     edit: ['packages/citizen/src/keys/plain-reads.ts', 'attempt.adopt(key, seen)', 'continue'],
     test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'two calls of 3.5 s both count'],

@@ -1,3 +1,4 @@
+import type { TurnRequest } from '@paxon/wire'
 import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 import type { CallOptions } from './options.js'
 import { PREMISES, type Premises, premisesOf, restingOn } from './premises.js'
@@ -9,8 +10,10 @@ import { PREMISES, type Premises, premisesOf, restingOn } from './premises.js'
 const WHOLE_MS = Symbol('the deadline of the whole call')
 const IS_VITAL = Symbol('the call keeps or frees what the program holds')
 const SPARE_MS = Symbol('how much longer than others the call can wait for a busy priest')
+const TURN = Symbol('the turn at keys that a read asks for, or in which a write is made')
 
 export interface StepOptions extends CallOptions {
+  readonly [TURN]?: TurnRequest | undefined
   readonly [SPARE_MS]?: number
   readonly [IS_VITAL]?: true
   readonly [WHOLE_MS]?: number | undefined
@@ -43,6 +46,11 @@ export const vital = (options?: CallOptions, spareMs = 0): StepOptions => ({
   [SPARE_MS]: spareMs,
 })
 
+/** Marks one request as part of a turn at keys (keys/contender.ts). */
+export const inTurn = (options: CallOptions, turn: TurnRequest): StepOptions => ({ ...options, [TURN]: turn })
+
+export const turnOf = (options: StepOptions): TurnRequest | undefined => options[TURN]
+
 export const spareMsOf = (options: StepOptions): number | undefined => options[SPARE_MS]
 
 export const isVital = (options: StepOptions): boolean => options[IS_VITAL] === true
@@ -60,4 +68,6 @@ export function limitsIn(options: StepOptions = {}): StepOptions {
 
 /** Returns a write's options, with the premises of the leases in its other arguments. */
 export const limitsOn = (options: CallOptions | undefined, premises: Premises): CallOptions | undefined =>
-  premises === undefined ? options : restingOn(limitsIn(options ?? {}), premises)
+  premises === undefined
+    ? options
+    : restingOn<StepOptions>({ ...limitsIn(options ?? {}), [TURN]: turnOf(options ?? {}) }, premises)

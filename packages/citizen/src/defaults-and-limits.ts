@@ -30,6 +30,8 @@ export const PETITION_BYTES_MAX = 4 * 1024 * 1024
 export const RELEASES_ROOM = 24
 /** After the account's rate limit has delayed a write, `update` calls are not pipelined for this long. */
 export const UNCHAINED_MS = 60_000
+/** A call whose function takes longer than this asks for no turn at its keys, since others' writes wait meanwhile. */
+export const QUICK_MS = 300
 /** The maximum unanswered calls, queued or in flight. Further calls fail with OVERLOADED. */
 export const CALLS_MAX = 11_024
 /** The maximum bytes in the bodies and questions of those calls. A call that would exceed it fails with OVERLOADED. */

@@ -17,6 +17,7 @@ const USUAL = {
   silenceMsMax: limits.SILENCE_MS_MAX,
   marginMs: limits.MARGIN_MS,
   inTouchMs: limits.IN_TOUCH_MS,
+  quickMs: limits.QUICK_MS,
 }
 
 /**

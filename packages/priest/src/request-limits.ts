@@ -66,6 +66,13 @@ export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
  */
 export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 
+/** Maximum turns at keys that a president holds or queues, in all and for one client. Further callers get none. */
+export const TURNS_MAX = 1_024
+export const CLIENT_TURNS_MAX = 128
+/** Maximum number and bytes of the writes that wait for turns. One more ends the turns that it would wait for. */
+export const PARKED_MAX = 4_096
+export const PARKED_BYTES_MAX = 8 * 1024 * 1024
+
 /** A request queued behind others for this many ms counts as delayed by load. */
 export const DELAYED_MS = 250
 

@@ -12,6 +12,8 @@ const USUAL = {
    * president's timeout error arrives before the real deadline, and tells the citizen whether the request was proposed.
    */
   replyMarginMs: 100,
+  /** The longest time for which one caller's turn holds its keys (requests/key-turns.ts). */
+  keyTurnMs: 1_000,
   /** How long a priest tries to catch up before refusing a secret or an account's request. */
   catchUpMs: 1_000,
   /** How long a priest with a user-defined law waits at shutdown for a majority to confirm its last answers. */

@@ -23,6 +23,8 @@ export const EVENT_ROOM_BYTES = 100
  * slow reader reads one key to keep that copy alive.
  */
 export const KEEP_STATE_MS = 20_000
+/** The maximum number of keys that one turn holds. */
+export const TURN_KEYS_MAX = 32
 /** A client's name, host and release are each truncated to this many characters. */
 export const CLIENT_WORD_CHARS_MAX = 80
 /** The maximum number of leases in a hello, or in a query for clients. */

@@ -26,7 +26,13 @@ export class Outages {
   note(call: Call, why: ParliamentError | null, now: number): void {
     if (!call.needsMajority || !isSilence(why)) return
     const [last, from] = [this.#last, Math.max(call.startedAt, this.#answeredAt)]
-    if (last !== null && last.to >= this.#answeredAt) this.#last = { why, from: Math.min(last.from, from), to: now }
+    // A call that has waited only briefly knows less about the outage than an earlier one.
+    if (last !== null && last.to >= this.#answeredAt)
+      this.#last = {
+        why: 2 * (now - from) < now - last.from ? last.why : why,
+        from: Math.min(last.from, from),
+        to: now,
+      }
     // A short delay soon after a long outage must not make us forget that outage.
     else if (last === null || now - last.to > last.to - last.from) this.#last = { why, from, to: now }
   }
@@ -41,7 +47,9 @@ export class Outages {
     pending: readonly Call[],
     obstacle: ParliamentError | null,
   ): ParliamentError | null {
-    const whyOf = ({ lastError, state }: Call) => lastError ?? obstacle ?? (state.at === 'priest' ? unanswered() : null)
+    // A read that asks for a turn goes unanswered for a while in a healthy parliament too.
+    const whyOf = ({ lastError, state, turn }: Call) =>
+      lastError ?? obstacle ?? (state.at === 'priest' && turn === undefined ? unanswered() : null)
     const oldest = pending.find((call) => call.needsMajority && isSilence(whyOf(call)))
     if (oldest !== undefined) this.note(oldest, whyOf(oldest), now)
     const last = this.#last

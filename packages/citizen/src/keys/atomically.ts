@@ -3,13 +3,14 @@ import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
 import { checkFunction } from '../options.js'
 import type { Era } from '../premises.js'
-import { Attempt, type Ending, type Seen, type TxCall } from './attempt.js'
+import { Attempt, type Ending, type TxCall } from './attempt.js'
+import { Contender } from './contender.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
-import { PlainReads } from './plain-reads.js'
+import { PlainReads, type Seen } from './plain-reads.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
-import { readState, type UpdateParts } from './updates.js'
+import { readState, stateIn, type UpdateParts } from './updates.js'
 import { termsOf } from './write-options.js'
 
 /** Options of `atomically`. */
@@ -63,18 +64,20 @@ class AtomicCall {
   readonly #fence: Fence
   readonly #era: Era
   readonly #plainReads: PlainReads
+  readonly #contender: Contender
   #turn: Turn | undefined
   /**
    * Cached values that the next run of the function gets instead of reading the keys again. None is older than this
    * call's own last read of its key.
    */
-  #known: States = new Map()
+  #known = new Map<string, KeyState>()
 
   constructor(parts: UpdateParts, fence: Fence, budget: TimeBudget, era: Era) {
     this.#fence = fence
     this.#era = era
     this.#parts = parts
     this.#budget = budget
+    this.#contender = new Contender(parts)
     this.#plainReads = new PlainReads(parts, ATOMICALLY.name)
   }
 
@@ -97,6 +100,7 @@ class AtomicCall {
         } else return confirmed
       }
     } finally {
+      this.#contender.leave()
       this.#turn?.leave()
     }
   }
@@ -106,7 +110,7 @@ class AtomicCall {
     const readKey = async (key: string) => {
       const known = this.#known.get(key)
       if (known !== undefined) return known
-      const read = readState(this.#parts, key, this.#budget.rest())
+      const read = this.#read(key)
       underWay.add(read)
       return await read
     }
@@ -155,7 +159,8 @@ class AtomicCall {
     this.#budget.checkRetry()
     const conditions = [...[...reads].map(([key, { version }]) => ({ key, version })), ...fence.conditions]
     try {
-      const { ok, decree } = await transact(this.#parts.calls, { if: conditions, then }, this.#budget.rest())
+      const limits = this.#contender.forWrite(this.#budget.rest())
+      const { ok, decree } = await transact(this.#parts.calls, { if: conditions, then }, limits)
       return ok ? decree : null
     } catch (error) {
       if (then.length > 0 || !(error instanceof ParliamentError) || error.outcome === 'none') throw error
@@ -189,14 +194,21 @@ class AtomicCall {
 
   async #prepareRetry(attempt: Attempt): Promise<void> {
     const keys = [...attempt.checked.keys()]
-    await checkHeld(this.#parts.calls, this.#fence, this.#budget.rest())
+    await this.#budget.awaitRead(checkHeld(this.#parts.calls, this.#fence, this.#budget.rest()))
     await this.#readAnew(keys)
     const changed = this.#changedKeys(attempt)
-    if ((await this.#budget.collided(changed[0])) === 'paused') await this.#readAnew(keys)
     const waitsFor = (key: string) => this.#turn?.latest(key) !== undefined
     // Also queue for changed keys that the function only reads. Otherwise this citizen's own updates could keep
     // changing those keys, and this call would never commit.
     if (!changed.every(waitsFor)) await this.#takeTurn([...changed, ...keys.filter(waitsFor)], this.#known, this.#known)
+    const next = await this.#contender.lost(changed, this.#budget)
+    const [key = ''] = changed
+    if (next === 'paused') await this.#readAnew(keys)
+    else if (next !== 'at once') {
+      // In a turn, the answer has the first key. Keys that have never changed are unlikely to have done so meanwhile.
+      this.#learn(key, stateIn(next))
+      await this.#refresh(this.#contender.keys.filter((each) => each !== key))
+    }
   }
 
   /**
@@ -225,9 +237,22 @@ class AtomicCall {
 
   /** Reads all keys again, concurrently, so that they are usually answered as of one decree. */
   async #readAnew(keys: readonly string[]): Promise<void> {
-    const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
-    this.#known = new Map(await Promise.all(keys.map(read)))
-    for (const [key, state] of this.#known) this.#turn?.saw(key, state)
+    this.#known = new Map()
+    await this.#refresh(keys)
+  }
+
+  async #refresh(keys: readonly string[]): Promise<void> {
+    const read = async (key: string) => [key, await this.#read(key)] as const
+    for (const [key, state] of await Promise.all(keys.map(read))) this.#learn(key, state)
+  }
+
+  #read(key: string): Promise<KeyState> {
+    return this.#budget.awaitRead(readState(this.#parts, key, this.#budget.rest()))
+  }
+
+  #learn(key: string, state: KeyState): void {
+    this.#known.set(key, state)
+    this.#turn?.saw(key, state)
   }
 }
 

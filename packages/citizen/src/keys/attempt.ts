@@ -2,6 +2,7 @@ import { attachedPut, transactionSizeMax } from '@paxon/law'
 import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
 import { allOf } from '../signals.js'
+import type { Seen } from './plain-reads.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
 import { checkWriteOptions, optionsMeant } from './write-options.js'
@@ -22,13 +23,6 @@ export interface Tx<Input = string, Output = Input> {
   put(key: string, value: Input, options?: TxPutOptions): void
   /** Buffers the deletion of a key. */
   delete(key: string): void
-}
-
-/** What a commit needs to know of a read in order to validate it. */
-export interface Seen {
-  readonly decree: number
-  readonly version: number | null
-  readonly ttlMs?: number | undefined
 }
 
 /** How the program's function has ended. */

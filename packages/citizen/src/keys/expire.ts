@@ -1,5 +1,6 @@
 import { badRequest, nameValue, quoted } from '@paxon/wire'
 import { type Stored, storedIn } from '../calls/law-calls.js'
+import { Contender } from './contender.js'
 import { checkHeld, type WriteOptions } from './fence.js'
 import { get } from './get-and-delete.js'
 import { TimeBudget } from './time-budget.js'
@@ -30,17 +31,16 @@ export async function expire(
   const { lifetime: wanted, fence } = termsOf('expire', options)
   if (options?.ttlMs === undefined) throw badRequest(`expire has no ttlMs: ${FORM}.`)
   const budget = new TimeBudget(parts, options)
-  const read = () => get(parts.calls, key, budget.rest())
-  const expireIn = async (turn: Turn): Promise<Updated> => {
+  const read = () => budget.awaitRead(get(parts.calls, key, budget.rest()))
+  const expireIn = async (turn: Turn, contender: Contender): Promise<Updated> => {
     if (!turn.hasBegun()) {
       // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
       // cause. Without it, the caller would only see a timeout in the queue.
       await read()
       await budget.awaitTurn(turn.begun, turn)
     }
-    for (;;) {
-      // Each attempt needs a read, since only reads report the key's lease.
-      const got = await read()
+    // Each attempt needs a read, since only reads report the key's lease.
+    for (let got = await read(); ; ) {
       const { decree, value, version, lease } = got
       if (value === null) {
         await checkHeld(parts.calls, fence, budget.rest())
@@ -53,18 +53,24 @@ export async function expire(
       await check?.(got, budget)
       budget.checkRetry()
       const write = { key, value: { kind: 'put', text: value }, lifetime: wanted, fence } as const
-      const written = await tryWrite(parts.calls, { ...write, condition: unchanged(version, false) }, budget.rest())
+      const limits = contender.forWrite(budget.rest())
+      const written = await tryWrite(parts.calls, { ...write, condition: unchanged(version, false) }, limits)
       if (written.ok) {
         const ttl = wanted.kind === 'ttl' && { ttlMs: wanted.ttlMs }
         const state = { decree: written.decree, ...storedIn({ value, version: written.decree, ...ttl }) }
         turn.saw(key, state)
         return state
       }
-      await budget.collided(key)
+      const next = await contender.lost([key], budget)
+      got = typeof next === 'string' ? await read() : next
     }
   }
   return await budget.inOneParliament((era) => {
     const turn = parts.turns.enter([key], era)
-    return expireIn(turn).finally(turn.leave)
+    const contender = new Contender(parts)
+    return expireIn(turn, contender).finally(() => {
+      contender.leave()
+      turn.leave()
+    })
   })
 }

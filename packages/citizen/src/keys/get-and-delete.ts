@@ -1,4 +1,5 @@
 import { attachedQuestion, readGetAnswer } from '@paxon/law'
+import type { Answer } from '../calls/call.js'
 import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import type { WriteOptions } from './fence.js'
@@ -11,10 +12,12 @@ export function get(calls: LawCalls, key: string, options?: InquiryOptions): Pro
     checkCall('get', options, OF_INQUIRY)
     return encode(() => attachedQuestion({ op: 'get', key }), { key })
   }
-  return calls.inquiry(question, options, ({ decree, by, body: answer }) => {
-    const got = decode(readGetAnswer, answer, 'none')
-    return Object.assign({ decree }, storedIn(got), got.lease === undefined ? { by } : { lease: got.lease, by })
-  })
+  return calls.inquiry(question, options, gotIn)
+}
+
+export function gotIn({ decree, by, body }: Answer): Got {
+  const got = decode(readGetAnswer, body, 'none')
+  return Object.assign({ decree }, storedIn(got), got.lease === undefined ? { by } : { lease: got.lease, by })
 }
 
 export function deleteKey(calls: LawCalls, key: string, options?: WriteOptions): Promise<Deleted> {

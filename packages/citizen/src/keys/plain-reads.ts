@@ -1,10 +1,23 @@
 import { asyncStorage } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import type { Attempt, Ending, Seen } from './attempt.js'
 
 // The function of `atomically` or `consume` may read a key with `citizen.get` instead of `tx.get`. Writing the key
 // based on such a "plain get" could overwrite a concurrent write. This file uses async context to find the transaction
 // that a plain get belongs to, so that the commit validates that read too.
+
+/** What a commit needs to know of a read in order to validate it. */
+export interface Seen {
+  readonly decree: number
+  readonly version: number | null
+  readonly ttlMs?: number | undefined
+}
+
+/** The part of `Attempt` that this file needs. */
+interface Attempt {
+  readonly reads: ReadonlyMap<string, Seen>
+  readonly writes: ReadonlyMap<string, unknown>
+  adopt(key: string, seen: Seen): void
+}
 
 /** The plain gets of one key in one run of a function. */
 interface Gets {
@@ -79,7 +92,7 @@ export class PlainReads {
    * that one counts, since a cache may have handed its value on.
    * @returns `ending`, or an error if the transaction has no room for the gets
    */
-  addTo<T>(attempt: Attempt, ending: Ending<T>): Ending<T> {
+  addTo<Ending extends object>(attempt: Attempt, ending: Ending): Ending | { readonly error: unknown } {
     if ('error' in ending) return ending
     const { gets, latest } = this.#run
     const keys = [...attempt.writes.keys()]

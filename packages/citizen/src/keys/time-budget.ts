@@ -79,9 +79,13 @@ export class TimeBudget {
     }
   }
 
+  get leftMs(): number {
+    return Math.max(0, this.#endsAt - this.#parts.clock.now())
+  }
+
   /** Returns the next request's options, with the remaining time. */
   rest(): CallOptions {
-    return stepOf(this.#limits, this.#endsAt - this.#parts.clock.now())
+    return stepOf(this.#limits, this.leftMs)
   }
 
   /** Waits for this citizen's calls that are ahead of `turn`. */
@@ -100,7 +104,7 @@ export class TimeBudget {
   /** Awaits the result of a program's function within the deadline. @param what names the function in errors */
   awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<Turn, 'leave'>): Promise<T> {
     const { clock } = this.#parts
-    const leftMs = Math.round(Math.max(0, this.#endsAt - clock.now()))
+    const leftMs = Math.round(this.leftMs)
     // Conflicts are to blame only if they have used up most of the time.
     const late = () =>
       this.#collisions > 0 && 2 * leftMs < this.#endsAt - this.#begunAt
@@ -118,16 +122,17 @@ export class TimeBudget {
     if (this.#collisions > 0 && this.#parts.clock.now() >= this.#waitsUntil) throw this.#contentionError()
   }
 
-  /**
-   * Records a write conflict, and waits before the retry. Retries alternate between immediate and delayed, starting
-   * with an immediate one.
-   * @param key a key that has changed, if one is known
-   */
-  async collided(key: string | undefined): Promise<'paused' | 'at once'> {
+  /** Records a write conflict, for the error at the deadline. @param key a key that has changed, if one is known */
+  collided(key: string | undefined): void {
     this.#key = key ?? this.#key
-    if (++this.#collisions % 2 === 1) return 'at once'
-    await this.backOff()
-    return 'paused'
+    this.#collisions += 1
+  }
+
+  /** Awaits a read. If conflicts or an outage have left too little time for it, the error names that cause. */
+  awaitRead<T>(read: Promise<T>): Promise<T> {
+    if (this.#collisions > 0) return this.#within(read, this.#waitsUntil, () => this.#contentionError())
+    if (2 * this.leftMs >= this.#endsAt - this.#begunAt) return read
+    return read.catch((error) => Promise.reject((this.leftMs === 0 && this.#outageError()) || error))
   }
 
   /** Pauses before another attempt, longer each time. @param why is thrown if no time is left; by default a conflict */
@@ -144,7 +149,7 @@ export class TimeBudget {
   }
 
   /**
-   * Awaits `awaited`, but rejects at `until` or on an abort. No request may be in flight, since the errors say that
+   * Awaits `awaited`, but rejects at `until` or on an abort. No write may be in flight, since the errors say that
    * nothing was written.
    * @param late builds the timeout error
    */

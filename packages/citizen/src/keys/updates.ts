@@ -7,6 +7,7 @@ import type { CallOptions } from '../options.js'
 import type { Era } from '../premises.js'
 import type { Ending } from './attempt.js'
 import { type Basis, SentWrite } from './chains.js'
+import { Contender, type ContenderParts } from './contender.js'
 import { checkHeld, type Fence } from './fence.js'
 import { get } from './get-and-delete.js'
 import { noteWrite } from './plain-reads.js'
@@ -34,7 +35,7 @@ export interface UpdateOptions extends PutOptions {
   readonly keepLease?: boolean | undefined
 }
 
-export interface UpdateParts extends BudgetParts {
+export interface UpdateParts extends ContenderParts {
   readonly calls: LawCalls & { takesChains(): boolean }
   readonly turns: Turns
 }
@@ -78,6 +79,7 @@ class UpdateCall {
   readonly #fence: Fence
   readonly #budget: TimeBudget
   readonly #turn: Turn
+  readonly #contender: Contender
   /**
    * The latest read of the key. Only a read reports the key's lease; the values that come from a failed write or an
    * earlier update do not.
@@ -94,6 +96,7 @@ class UpdateCall {
     this.#lease = lifetime.kind === 'lease' ? lifetime.lease : undefined
     this.#keepLease = keepLease
     this.#fence = fence
+    this.#contender = new Contender(parts)
     this.#turn = parts.turns.enter([key], era)
   }
 
@@ -126,6 +129,7 @@ class UpdateCall {
       if (turn.readsAnew || hasFollowed) await this.#read()
       return await this.#lead(turn.latest(key) ?? first)
     } finally {
+      this.#contender.leave()
       turn.leave()
     }
   }
@@ -146,7 +150,8 @@ class UpdateCall {
       if (written.ok) return written.state
       // A failed write returns the current value, so an immediate retry needs no read.
       this.#turn.saw(this.#key, written.state)
-      old = (await this.#budget.collided(this.#key)) === 'at once' ? written.state : await this.#read()
+      const next = await this.#contender.lost([this.#key], this.#budget)
+      old = next === 'at once' ? written.state : next === 'paused' ? await this.#read() : this.#saw(next)
     }
   }
 
@@ -228,7 +233,7 @@ class UpdateCall {
     let committed: KeyState | null = null
     try {
       const write = { key, value, lifetime, condition, fence: this.#fence }
-      const written = await tryWrite(this.#calls, write, this.#budget.rest(), sent)
+      const written = await tryWrite(this.#calls, write, this.#contender.forWrite(this.#budget.rest()), sent)
       const { decree } = written
       if (!written.ok) return { ok: false, state: { decree, ...written.found } }
       const ttl = old.ttlMs !== undefined && { ttlMs: old.ttlMs }
@@ -254,7 +259,10 @@ class UpdateCall {
   }
 
   async #read(): Promise<KeyState> {
-    const got = await get(this.#calls, this.#key, this.#budget.rest())
+    return this.#saw(await this.#budget.awaitRead(get(this.#calls, this.#key, this.#budget.rest())))
+  }
+
+  #saw(got: Got): KeyState {
     const state = stateIn(got)
     this.#lastRead = got
     this.#turn.saw(this.#key, state)
@@ -289,4 +297,4 @@ export function checkChange(change: unknown): void {
 export const readState = ({ calls }: BudgetParts, key: string, options: CallOptions): Promise<KeyState> =>
   get(calls, key, options).then(stateIn)
 
-const stateIn = (answer: KeyState): KeyState => ({ decree: answer.decree, ...storedIn(answer) })
+export const stateIn = (answer: KeyState): KeyState => ({ decree: answer.decree, ...storedIn(answer) })

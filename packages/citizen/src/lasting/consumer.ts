@@ -15,6 +15,7 @@ import {
 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Attempt } from '../keys/attempt.js'
+import { Contender } from '../keys/contender.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
 import { PlainReads } from '../keys/plain-reads.js'
@@ -64,7 +65,7 @@ export class Consumer {
    */
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
-  #conflict: { readonly keys: readonly string[]; readonly since: number } | null = null
+  #conflict: { readonly keys: readonly string[]; readonly since: number; readonly contender: Contender } | null = null
   /** The plain gets of the handler's runs since the last commit, and how many changes the last run had. */
   #uncommitted: { readonly plainReads: PlainReads; readonly changes: number } | null = null
 
@@ -205,7 +206,7 @@ export class Consumer {
       }
     }
     try {
-      await transaction.begin(this.#stored.text, this.#conflict?.keys)
+      await transaction.begin(this.#stored.text, this.#conflict)
       await transaction.run(handler, changes.length === 1, plainReads)
       await transaction.commit(changes.length > 1)
       this.#note(text, progress)
@@ -267,7 +268,8 @@ export class Consumer {
     })
     if (size !== 'same') job.size.failed(changes, load, size === 'fewer changes')
     if (why === 'late' && changes.length === 1) job.late = { cursor, attempts: timesLate }
-    this.#conflict = why === 'conflict' ? { keys: changed, since } : null
+    const contender = this.#conflict?.contender ?? new Contender(parts)
+    this.#conflict = why === 'conflict' ? { keys: changed, since, contender } : null
     if (why === 'conflict') term.failures += 1
     const cause = { cause: error, reason: isThrown ? 'function-threw' : undefined } as const
     if (next === 'give up') return this.#giveUp(first, batch, cause)

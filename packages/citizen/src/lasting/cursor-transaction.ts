@@ -6,6 +6,7 @@ import { onAbort } from '../calls/sending-and-retries.js'
 import { abortedError, lockLostError } from '../errors.js'
 import { wereTrueTogether } from '../keys/atomically.js'
 import { Attempt } from '../keys/attempt.js'
+import type { Contender } from '../keys/contender.js'
 import type { PlainReads } from '../keys/plain-reads.js'
 import { TimeBudget, TURN_MS } from '../keys/time-budget.js'
 import { transact } from '../keys/transactions.js'
@@ -52,6 +53,7 @@ export class CursorTransaction {
   readonly #term: Term
   readonly #cursor: string
   #leaveTurn = () => {}
+  #contender: Contender | undefined
   /** The handler's reads outside of `tx`; null until it runs. */
   #plainReads: PlainReads | null = null
 
@@ -72,15 +74,23 @@ export class CursorTransaction {
   /**
    * Reads the cursor and buffers its new value.
    * @param stored the cursor's expected value
-   * @param contended keys that caused a conflict in the last attempt. This citizen's own updates of these keys are held
-   * back briefly, or they could make every attempt fail.
+   * @param conflict the keys that caused a conflict in the last attempt. This citizen's own updates of these keys are
+   * held back briefly, or they could make every attempt fail. After a second conflict, so are all clients' writes.
    */
-  async begin(stored: string | null, contended: readonly string[] = []): Promise<void> {
-    const { parts, order, limits } = this.#term
-    if (contended.length > 0) {
-      const turn = parts.turns.enter(contended, parts.calls.eras().parliament)
+  async begin(
+    stored: string | null,
+    conflict?: { keys: readonly string[]; contender: Contender } | null,
+  ): Promise<void> {
+    const { parts, order, limits, failures } = this.#term
+    if (conflict?.keys.length) {
+      const turn = parts.turns.enter(conflict.keys, parts.calls.eras().parliament)
+      const budget = new TimeBudget(parts, limits)
       this.#leaveTurn = turn.leave
-      await new TimeBudget(parts, limits).awaitTurn(turn.begun, turn)
+      this.#contender = conflict.contender
+      await budget.awaitTurn(turn.begun, turn)
+      budget.collided(conflict.keys[0])
+      if (failures > 1) await conflict.contender.awaitTurn(conflict.keys, budget)
+      else conflict.contender.beginAttempt()
       const stopTimer = parts.clock.after(TURN_MS, turn.leave)
       this.#leaveTurn = () => {
         stopTimer()
@@ -178,6 +188,7 @@ export class CursorTransaction {
   }
 
   close(): void {
+    this.#contender?.leave()
     this.#leaveTurn()
   }
 
@@ -188,10 +199,12 @@ export class CursorTransaction {
     const conditions = [...checked].map(([key, { version }]) => ({ key, version }))
     const then = [...writes].map(([key, put]) => put ?? { delete: key })
     const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
-    const { ok } = await transact(parts.calls, request, limits).catch((error: ParliamentError) => {
-      this.mayHavePassed ||= error.outcome === 'unknown'
-      throw error
-    })
+    const { ok } = await transact(parts.calls, request, this.#contender?.forWrite(limits) ?? limits).catch(
+      (error: ParliamentError) => {
+        this.mayHavePassed ||= error.outcome === 'unknown'
+        throw error
+      },
+    )
     if (ok) return null
     const [{ decree, holders }, now] = await Promise.all([lockStatus(parts.calls, lock.name, limits), this.#readAnew()])
     if (!holders.some(({ token }) => token === lock.token)) {

@@ -71,6 +71,20 @@ test('a call that times out in the queue names the shared key, not one of its ow
   expect(ends.at(-1)).toMatchObject({ reason: { code: 'OVERLOADED', message: expect.stringContaining('"used"') } })
 })
 
+test.each([2_000, 2_100, 2_200, 2_300])(
+  'conflicts are the cause even if %i ms end during a read',
+  async (deadlineMs) => {
+    const { island, ada, bob, soon } = await twoPrograms()
+    await soon(Promise.all([ada.put('used', '0'), bob.put('used', '0')]))
+    island.delayMs = () => 60
+    const call = ada.atomically((tx) => count(tx).then(() => bob.increment('used')), { deadlineMs })
+    const { code, reason, outcome } = await soon(call.catch((error) => error))
+    // A write that was sent just in time can still go unanswered.
+    if (outcome === 'none') expect([code, reason]).toEqual(['OVERLOADED', 'conflict'])
+    else expect(code).toBe('OUTCOME_UNKNOWN')
+  },
+)
+
 test('a function that hangs after one conflict is late, and others are not blamed', async () => {
   const { ada, bob, soon } = await twoPrograms()
   const work = jest.fn((_: Tx) => new Promise<unknown>(() => {}))

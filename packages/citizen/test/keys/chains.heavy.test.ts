@@ -219,8 +219,8 @@ test('no update is lost or passes twice when the president dies under a chain', 
 
 // In the next two tables, the last column has the round trips that the same load takes without chains.
 test.each([
-  [4, 3, 218],
-  [32, 1, 551],
+  [4, 3, 196],
+  [32, 1, 520],
 ])('8 clients with %i updates at a time are faster than without chains', async (each, rounds, unchained) => {
   const { done, citizen, roundTrips, ada } = await setUp()
   const all = await Promise.all(times(8, () => citizen({ deadlineMs: 120_000 })))
@@ -233,9 +233,9 @@ test.each([
 })
 
 test.each([
-  [3, 0, 165],
-  [40, 0, 165],
-  [3, 100, 44],
+  [3, 0, 93],
+  [40, 0, 93],
+  [3, 100, 55],
 ])(
   'a client beside %i endless loops, whose functions take %i ms, waits no longer than without chains',
   async (loops, ms, unchained) => {
@@ -254,6 +254,7 @@ test.each([
     }
     isOver = true
     await done(Promise.all(stream))
-    expect(count).toBeLessThanOrEqual(unchained)
+    // Each of the ten figures is rounded.
+    expect(count).toBeLessThanOrEqual(unchained + 1)
   },
 )

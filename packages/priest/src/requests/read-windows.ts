@@ -2,7 +2,7 @@ import { READS_BYTES_MAX } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { hasUnread } from '../scheduler.js'
 import { type Life, uniqueNumbers } from './forwarding.js'
-import type { PendingRequest } from './request.js'
+import { type PendingRequest, turnAskedBy } from './request.js'
 
 /** Assumed sizes of a list page and of any other answer, until the citizen has received one. */
 const FIRST_PAGE_BYTES = 512 * 1024
@@ -39,7 +39,8 @@ export class ReadWindows {
   /** Counts a read that is being forwarded. @returns the number that identifies its citizen */
   enter(request: PendingRequest): number {
     const window = this.windowOf(request.requester)
-    request.expectedBytes = request.isVital ? 0 : window.lastBytes[kindOf(request)]
+    // A read that waits for a turn must not keep its citizen's other reads from being forwarded.
+    request.expectedBytes = request.isVital || turnAskedBy(request.message) ? 0 : window.lastBytes[kindOf(request)]
     window.bytes += request.expectedBytes
     return window.client
   }

@@ -1,12 +1,13 @@
 import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
-import { encodeMirrorPace, encodeRollAnswer, utf8 } from '@paxon/wire'
+import { encodeMirrorPace, encodeRollAnswer, encodeTurnGranted, utf8 } from '@paxon/wire'
 import { repliesUnread, tooLate } from '../request-limits.js'
 import { staleStamp } from '../rights/account-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
 import { hasUnread } from '../scheduler.js'
 import type { HeldReplies } from './held-replies.js'
+import type { KeyTurns } from './key-turns.js'
 import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
 import {
   becomesDecree,
@@ -17,6 +18,7 @@ import {
   parliamentBehind,
   parliamentWentBack,
   stateGone,
+  turnAskedBy,
 } from './request.js'
 
 /**
@@ -53,14 +55,16 @@ export class Reads {
   private readonly options: RequestOptions
   private readonly open: OpenRequests
   private readonly held: HeldReplies
+  private readonly turns: KeyTurns
 
   /** When a citizen last read from this priest's own law, without the president. */
   readHereAt = Number.NEGATIVE_INFINITY
 
-  constructor(options: RequestOptions, open: OpenRequests, held: HeldReplies) {
+  constructor(options: RequestOptions, open: OpenRequests, held: HeldReplies, turns: KeyTurns) {
     this.options = options
     this.open = open
     this.held = held
+    this.turns = turns
     this.gatheringTimer = new SharedTimer(options.clock, () => this.releaseGathered())
     this.vital = open.queue('vital')
     this.queue = open.queue('reads')
@@ -193,7 +197,11 @@ export class Reads {
     // Requeue a lease renewal that cannot take effect now. A new ballot or a decree may have intervened since the
     // heartbeats were sent.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)
-    if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
+    if (this.failIfWentBack(request, atLeast)) return
+    const turn = request.effect === null ? turnAskedBy(request.message) : undefined
+    request.atLeast = atLeast
+    if (turn === undefined || !(this.failIfStale(request) || this.turns.holds(request, turn)))
+      this.answer(request, atLeast)
   }
 
   /**
@@ -291,7 +299,7 @@ export class Reads {
     // This answer is older than a decree that the citizen has already seen (`seen`), so evaluate the inquiry again.
     if (request.message.type === 'inquiry' && outcome.number < request.message.seen) return this.answer(request, 0)
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
-    this.open.answer(request, outcome.number, outcome.bytes)
+    this.open.answer(request, outcome.number, request.hasTurn ? encodeTurnGranted(outcome.bytes) : outcome.bytes)
   }
 
   /**

@@ -1,0 +1,211 @@
+import { attachedPut, attachedQuestion, attachedTransaction, EMPTY_QUESTION, endBody } from '@paxon/law'
+import { type CitizenReply, decodeTurnAnswer, type TurnRequest, textOf } from '@paxon/wire'
+import { settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX } from '../../src/request-limits.js'
+
+/** Turns at keys, request by request. What they do for whole calls is in citizen/test/keys/contention.heavy.test.ts. */
+
+let island: RightsIsland
+beforeEach(async () => {
+  island = await RightsIsland.with({ reader: { read: [''], write: ['own/'] }, writer: { write: [''] } })
+  await island.pass(500)
+})
+
+/** A raw client with a session. Each request returns a function that gives its reply so far. */
+async function caller(name = 'shared', at: Host = island.follower) {
+  const raw = island.rawAs(name, at)
+  await island.until(() => raw.replies.length > 0)
+  const session = await raw.session()
+  const replyTo = (id: number) => () => raw.repliesTo(id)[0]
+  let seq = 0
+  const send = (body: Uint8Array, more: { turn?: number; left?: number } = {}) =>
+    replyTo(raw.ask({ type: 'petition', session, seq: ++seq, acked: 0, left: 4_000, body, ...more }))
+  const inquire = (body: Uint8Array, turn: TurnRequest | undefined, left = 4_000) =>
+    replyTo(raw.ask({ type: 'inquiry', level: 'linearizable', seen: 0, left, body, turn }))
+  const get = (key: string) => attachedQuestion({ op: 'get', key })
+  return {
+    send,
+    put: (key: string, value: string, more?: Parameters<typeof send>[1]) => send(attachedPut(key, value), more),
+    get: (key: string) => inquire(get(key), undefined),
+    ask: (keys: string[], { left, ...more }: Partial<TurnRequest> & { left?: number } = {}) =>
+      inquire(get(keys[0] ?? ''), { id: 1, keys, ms: 500, waitedMs: 0, ...more }, left),
+    giveBack: () => inquire(EMPTY_QUESTION, { id: 1, keys: [], ms: 0, waitedMs: 0 }),
+  }
+}
+
+type Awaited = () => CitizenReply | undefined
+
+function decreeOf(awaited: Awaited): number {
+  const reply = awaited()
+  if (reply?.type !== 'answer') throw new Error(`no answer: ${JSON.stringify(reply)}`)
+  return reply.decree
+}
+
+/** `held`, `waiting`, `not offered`, or the text of the answer that has begun a turn. */
+function turnOf(awaited: Awaited): string {
+  const reply = awaited()
+  if (reply?.type !== 'answer') return reply === undefined ? 'held' : JSON.stringify(reply)
+  const answer = decodeTurnAnswer(reply.body)
+  return typeof answer === 'string' ? answer : `granted ${textOf(answer)}`
+}
+
+const GRANTED = expect.stringMatching(/^granted/)
+const moment = () => island.pass(30)
+
+/** A caller that has the turn at `k`, and another one. */
+async function inTurn(more: Partial<TurnRequest> = {}) {
+  const [holder, other] = [await caller(), await caller('writer')]
+  const asked = holder.ask(['k'], more)
+  await moment()
+  expect(turnOf(asked)).toEqual(GRANTED)
+  return { holder, other }
+}
+
+test("writes of the key wait for the holder's write, also those of its own session", async () => {
+  const { holder, other } = await inTurn()
+  const prefix = attachedTransaction({ then: [{ deletePrefix: 'k' }] })
+  const parked = [other.put('k', 'a'), other.send(prefix), holder.put('k', 'b')]
+  await moment()
+  expect(parked.map((reply) => reply())).toEqual([undefined, undefined, undefined])
+  const commit = holder.put('k', 'x'.repeat(200_000), { turn: 1 })
+  await moment()
+  expect(Math.min(...parked.map(decreeOf))).toBeGreaterThan(decreeOf(commit))
+})
+
+test('a turn begins with the value of the writes that were in flight', async () => {
+  const [holder, other] = [await caller(), await caller()]
+  for (const name of island.names) island.host(name).syncMs = () => 100
+  other.put('k', 'in flight')
+  const asked = holder.ask(['k'])
+  await island.until(() => asked() !== undefined)
+  expect(turnOf(asked)).toMatch(/^granted.*in flight/s)
+})
+
+test('reads, other keys and writes that only check the key do not wait, even behind a parked write', async () => {
+  const { other } = await inTurn()
+  const parked = other.put('k', '')
+  const free = [
+    other.get('k'),
+    other.put('j', ''),
+    (await caller()).send(attachedTransaction({ then: [{ get: 'k' }] })),
+  ]
+  await moment()
+  expect([parked(), ...free.map((reply) => reply()?.type)]).toEqual([undefined, 'answer', 'answer', 'answer'])
+})
+
+test("a session's writes that share a key keep their order", async () => {
+  const { other } = await inTurn({ ms: 100 })
+  const both = (a: string, b: string) => attachedTransaction({ then: [a, b].map((put) => ({ put, value: '' })) })
+  const writes = [other.send(both('k', 'j')), other.send(both('j', 'i')), other.put('i', '')]
+  await island.pass(200)
+  const decrees = writes.map(decreeOf)
+  expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
+})
+
+test("a release neither waits nor overtakes its session's parked write", async () => {
+  const { other } = await inTurn()
+  const [write, release] = [other.put('k', ''), other.send(endBody(99))]
+  await moment()
+  expect(decreeOf(write)).toBeLessThan(decreeOf(release))
+})
+
+test.each([
+  ['the time that its caller has asked for', 200, 4_000, 200],
+  ['a second at most', 60_000, 4_000, 1_000],
+  ['half the time of a parked write', 60_000, 400, 230],
+])('an unused turn ends after %s', async (_, ms, left, endsAfter) => {
+  const { other } = await inTurn({ ms })
+  const write = other.put('k', '', { left })
+  await island.pass(endsAfter - 70)
+  expect(write()).toBeUndefined()
+  await island.pass(70)
+  expect(write()?.type).toBe('answer')
+})
+
+test('a turn ends when it is given back, but not by another owner', async () => {
+  const { holder, other } = await inTurn()
+  const write = other.put('k', '', { turn: 1 })
+  other.giveBack()
+  await moment()
+  expect(write()).toBeUndefined()
+  holder.giveBack()
+  await moment()
+  expect(write()?.type).toBe('answer')
+})
+
+test('too many parked bytes end the turn', async () => {
+  await inTurn()
+  const other = await caller('writer', island.president)
+  const value = 'x'.repeat(PARKED_BYTES_MAX / 16)
+  const [first] = Array.from({ length: 17 }, () => other.put('k', value))
+  await island.pass(100)
+  expect(first?.()?.type).toBe('answer')
+})
+
+test("a parked write does not fill its session's window for other keys", async () => {
+  await inTurn({ ms: 1_000 })
+  const other = await caller('writer', island.president)
+  const write = other.put('k', '')
+  for (let i = 0; i < 900; i++) other.put('j', '')
+  await island.pass(100)
+  expect(write()?.type).toBe('answer')
+})
+
+test('the caller that has waited longest is next, and a waiting one is told so in half its time', async () => {
+  const { holder, other } = await inTurn()
+  const young = other.ask(['k'], { left: 400 })
+  const old = (await caller()).ask(['j', 'k'], { id: 2, waitedMs: 300 })
+  const apart = (await caller()).ask(['i'], { id: 3 })
+  await moment()
+  expect([young, old, apart].map(turnOf)).toEqual(['held', 'held', GRANTED])
+  holder.put('k', '', { turn: 1 })
+  await moment()
+  expect([young, old].map(turnOf)).toEqual(['held', GRANTED])
+  await island.pass(200)
+  expect(turnOf(young)).toBe('waiting')
+})
+
+test.each(['follower', 'president'] as const)(
+  'a turn holds only keys that its caller may write, at a %s',
+  async (at) => {
+    const [reader, other] = [await caller('reader', island[at]), await caller()]
+    const asked = [reader.ask(['k']), reader.ask(['k', 'own/k'], { id: 2 })]
+    await moment()
+    const writes = [other.put('k', ''), other.put('own/k', '')]
+    await moment()
+    expect([...asked.map(turnOf), ...writes.map((write) => write()?.type)]).toEqual([
+      'not offered',
+      GRANTED,
+      'answer',
+      undefined,
+    ])
+  },
+)
+
+test('a client with too many turns gets no more, and others still do', async () => {
+  const [greedy, other] = [await caller(), await caller()]
+  const all = Array.from({ length: CLIENT_TURNS_MAX + 1 }, (_, id) => greedy.ask([`k${id}`], { id: id + 2 }))
+  await moment()
+  const asked = other.ask(['k'])
+  await moment()
+  expect([all.map(turnOf).filter((turn) => turn === 'not offered').length, turnOf(asked)]).toEqual([1, GRANTED])
+})
+
+test('held requests go on to the next president', async () => {
+  const { president, follower } = island
+  const [holder, other] = [await caller(), await caller('writer', president)]
+  const admin = island.as('shared', president)
+  holder.ask(['k'], { ms: 1_000 })
+  await moment()
+  const [first, second, asked] = [other.put('k', '1'), other.put('k', '2'), other.ask(['k'], { ms: 1 })]
+  await moment()
+  const moving = admin.preside(follower.name)
+  await island.until(() => [first, second, asked].every((reply) => reply() !== undefined), 800)
+  await settled(island, moving)
+  admin.close()
+  expect([first(), second(), asked()]).toMatchObject(Array(3).fill({ by: expect.not.stringMatching(president.name) }))
+  expect(decreeOf(first)).toBeLessThan(decreeOf(second))
+  expect(turnOf(asked)).toEqual(GRANTED)
+})
