@@ -1,3 +1,4 @@
+import { BALLOT_BYTES_MAX } from '@paxon/law'
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
 import { joined } from '../../../testing/wire/arbitraries.js'
 import { helloOf, messageOf } from '../../../testing/wire/builders.js'
@@ -78,9 +79,10 @@ test('RUN_MAX: all runs of a frame together have at most so many decrees, counti
   expect(() => decodePeerFrame(peer(page(filled), page(olives(1))))).toThrow(BadFrame)
 })
 
-test('DECREE_BYTES_MAX: the largest decree is decoded, one byte more is refused', () => {
-  expect(decodePeerFrame(peer(page([new Uint8Array(DECREE_BYTES_MAX)]))).messages).toHaveLength(1)
-  expect(() => decodePeerFrame(peer(page([new Uint8Array(DECREE_BYTES_MAX + 1)])))).toThrow(BadFrame)
+test('DECREE_BYTES_MAX: the largest decree, with a ballot, is decoded, one byte more is refused', () => {
+  const largest = DECREE_BYTES_MAX + BALLOT_BYTES_MAX
+  expect(decodePeerFrame(peer(page([new Uint8Array(largest)]))).messages).toHaveLength(1)
+  expect(() => decodePeerFrame(peer(page([new Uint8Array(largest + 1)])))).toThrow(BadFrame)
 })
 
 test('HEAD_BYTES_MAX: the longest head is decoded, one byte more is refused', () => {

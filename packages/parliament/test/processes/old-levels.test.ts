@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
-import { unpack } from '../../../../testing/processes/releases.js'
+import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 
 /** Data of a feature level at which priests no longer serve are migrated by a majority, while one priest is absent. */
 
@@ -101,6 +101,28 @@ test.each([
     expect((await run('ask', 'balances', ...at)).said).toEqual([{ result: expected }])
     expect(await run('call', 'add', Object.keys(expected)[0] ?? '', '1', ...at)).toMatchObject({ code: 0 })
   })
+})
+
+test('beside a president of the last release that holds level 8, a priest serves nothing until it rises', async () => {
+  await island.remove()
+  island = new Cluster({ release: LAST.release })
+  await island.init()
+  for (const name of ['alpha', 'beta', 'gamma']) island.startPriest(name, { flags: ['--hold-level', '8'] })
+  await island.found()
+  const president = await island.president()
+  const [upgraded = '', other = ''] = island.names.filter((name) => name !== president)
+  await island.citizen(president).put('colour', 'green')
+  await island.stopPriest(upgraded)
+  island.startPriest(upgraded, { release: THIS_BUILD })
+  await island.catchesUp(upgraded)
+  const read = (deadlineMs?: number) => island.citizen(upgraded).get('colour', { deadlineMs })
+  await expect(read(500)).rejects.toMatchObject({ code: 'BEHIND', message: expect.stringMatching(/level 8.*UPGRADES/) })
+  for (const name of [other, president]) {
+    await island.stopPriest(name)
+    island.startPriest(name)
+    await island.catchesUp(name)
+  }
+  expect((await read()).value).toBe('green')
 })
 
 test('--hold-level below 9 is refused, with the way forward', async () => {
