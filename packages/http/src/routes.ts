@@ -1,5 +1,5 @@
 import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
-import { badRequest, definedOf, quoted } from '@paxon/wire'
+import { definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
 import { HttpError } from './error-statuses.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
@@ -20,15 +20,6 @@ export const GET_HEADERS = {
   lease: 'paxon-lease',
 } as const
 const GET_FIELDS = Object.entries(GET_HEADERS)
-
-/**
- * Rejects `lease` together with `ttlMs`. The client library would ignore `ttlMs`, with a warning that the HTTP caller
- * never sees.
- */
-function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | undefined }>(given: T): T {
-  if (given.lease === undefined || given.ttlMs === undefined) return given
-  throw badRequest('Both lease and ttlMs are given: a key ends either with a lease or after a time.')
-}
 
 /**
  * Makes a read with `atLeast` abort when its caller disconnects. Such a read may wait until its deadline, and abandoned
@@ -82,7 +73,7 @@ const OF_KEYS: readonly Route[] = [
       answerType: JSON_TYPE,
     },
     async ({ citizen, request, condition }, options, { key, value }) => {
-      const { deadlineMs, signal, ...end } = withOneEnd(options ?? {})
+      const { deadlineMs, signal, ...end } = options ?? {}
       const put = await (condition === null
         ? writesOf(citizen, request).put(key, value, options)
         : writeIf(writesOf(citizen, request), condition, key, { put: key, value, ...end }, { deadlineMs, signal }))
@@ -124,7 +115,7 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }),
       gives: written,
     },
-    (citizen, { key, value, ...options }, request) => writesOf(citizen, request).put(key, value, withOneEnd(options)),
+    (citizen, { key, value, ...options }, request) => writesOf(citizen, request).put(key, value, options),
   ),
   post(
     'delete',
@@ -148,7 +139,7 @@ const OF_KEYS: readonly Route[] = [
       gives: z.object({ decree, ok: z.boolean(), ...s.stored }),
     },
     (citizen, { key, deadlineMs, signal, ...change }, request) =>
-      writesOf(citizen, request).cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs, signal }),
+      writesOf(citizen, request).cas(key, definedOf(change) as CasChange, { deadlineMs, signal }),
   ),
   post(
     'increment',

@@ -134,7 +134,7 @@ const READERS: Readonly<Record<string, FieldReader>> = {
   by: stepFrom,
   below: stepFrom,
   above: stepFrom,
-} satisfies Record<FieldWithoutText<Condition | TransactOperation>, FieldReader>
+} satisfies Record<Exclude<FieldWithoutText<Condition | TransactOperation>, 'is'>, FieldReader>
 
 type FieldReader = (name: string, given: unknown) => unknown
 type FieldWithoutText<Item> = Item extends unknown

@@ -49,9 +49,10 @@ export type Condition =
  * A condition that a counter is less than `below`, greater than `above`, or both. A missing key counts as 0. If the
  * value is not a whole number, the transaction is refused. It needs feature level 10.
  */
-export type CounterCondition =
-  | { readonly key: string; readonly below: number; readonly above?: number | undefined }
-  | { readonly key: string; readonly above: number; readonly below?: number | undefined }
+export type CounterCondition = { readonly key: string; readonly is?: never; readonly version?: never } & (
+  | { readonly below: number; readonly above?: number | undefined }
+  | { readonly above: number; readonly below?: number | undefined }
+)
 
 export const isCounterCondition = (condition: Transact['if'][number]): condition is CounterCondition =>
   'below' in condition || 'above' in condition

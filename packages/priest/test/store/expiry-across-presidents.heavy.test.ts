@@ -36,7 +36,7 @@ async function lifeMs(how: 'handover' | 'cut', startMs: number): Promise<number 
     for (const name of others) hub.mend(first, name)
   }
   await island.pass(startMs)
-  const stalled = others.find(presides) ?? ''
+  const stalled = others.find(presides) ?? first
   const third = others.find((name) => name !== stalled) ?? ''
   const ada = near.get(stalled) ?? bob
 

@@ -1,4 +1,5 @@
 import { Citizen } from '@paxon/citizen'
+import { decodeEnvelope, encodeEnvelope, LawExecutor } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -35,6 +36,27 @@ async function emptied(since = island.clock.now()): Promise<number> {
   await island.until(() => keys() === 0)
   return island.clock.now() - since
 }
+
+test("a president whose sweeps a stalled predecessor's write has voided goes on ending keys and leases", async () => {
+  const lease = await answer(citizen.lease({ ttlMs: 1_000 }))
+  await answer(citizen.put('leased', '', { lease }))
+  const host = island.president
+  const { ballot } = host.status
+  const { apply } = LawExecutor.prototype
+  jest.spyOn(LawExecutor.prototype, 'apply').mockImplementation(function (this: LawExecutor, number, decree) {
+    const write = decodeEnvelope(decree)
+    const hasTtl = write?.kind === 'decree' && write.ballot !== undefined
+    return apply.call(this, number, hasTtl ? encodeEnvelope({ ...write, ballot: [1, 'a', 1] }) : decree)
+  })
+  const sentAt = island.clock.now()
+  await answer(citizen.put('k', '', { ttlMs: 2_000 }))
+  await island.until(() => host.status.store?.keys === 1)
+  expect(island.clock.now() - sentAt).toBeGreaterThanOrEqual(2_000)
+  expect(island.clock.now() - sentAt).toBeLessThan(2_500)
+  expect([lease.signal.aborted, host.status.ballot === ballot]).toEqual([false, false])
+  citizen.close()
+  await emptied()
+})
 
 test.each([1, 300, 2_500])('a key for %i ms ends after that time, and within 200 ms more', async (ttlMs) => {
   await answer(citizen.put('earlier', '', { ttlMs: 1 }))

@@ -1,4 +1,4 @@
-import { KeyValueLaw, LawExecutor } from '@paxon/law'
+import { COUNTERS_LEVEL, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
 import { readJson } from '../world/law.js'
@@ -42,8 +42,10 @@ export function checkPrefixLimits(told: readonly Told[], decrees: readonly Decre
       limits.set(asked.prefix, asked.bytes)
       return `${bytesOf(keys, asked.prefix)} bytes used`
     }
-    const after = changed(keys, asked.op === 'put' ? [{ put: asked.key, value: asked.value }] : asked.then)
-    for (const [prefix, limit] of limits)
+    const steps = asked.op === 'put' ? [{ put: asked.key, value: asked.value }] : asked.then
+    const after = changed(keys, steps)
+    const onlyCounts = steps.every((step) => 'increment' in step && keys.has(step.increment))
+    for (const [prefix, limit] of onlyCounts && executor.level >= COUNTERS_LEVEL ? [] : limits)
       if (limit !== null && bytesOf(after, prefix) > Math.max(limit, bytesOf(keys, prefix))) return 'refused'
     keys = after
     return 'written'
