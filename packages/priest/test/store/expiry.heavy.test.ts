@@ -58,6 +58,14 @@ test("a president whose sweeps a stalled predecessor's write has voided goes on 
   await emptied()
 })
 
+test('a write names its ballot also if its TTL is spelled with an escape', async () => {
+  const apply = jest.spyOn(LawExecutor.prototype, 'apply')
+  const body = Buffer.from('{"op":"transact2","then":[{"put":"k","value":"","ttl\\u004ds":1}]}')
+  await answer(citizen.propose(body))
+  const writes = apply.mock.calls.map(([, decree]) => decodeEnvelope(decree)).filter((one) => one?.kind === 'decree')
+  expect(writes[0]).toHaveProperty('ballot')
+})
+
 test.each([1, 300, 2_500])('a key for %i ms ends after that time, and within 200 ms more', async (ttlMs) => {
   await answer(citizen.put('earlier', '', { ttlMs: 1 }))
   await emptied()
