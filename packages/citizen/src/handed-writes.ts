@@ -1,12 +1,26 @@
 import type { LawCalls } from './calls/law-calls.js'
-import type { Citizen } from './citizen.js'
 import { deleteKey } from './keys/get-and-delete.js'
 import { cas, increment, put } from './keys/put-cas-increment.js'
-import { transact } from './keys/transactions.js'
+import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
 import { freeLockAtOnce } from './locks/lock-status.js'
+import type { CallOptions } from './options.js'
 
 /** The writes that the HTTP API makes with a single call. */
-export type HandedWrites = Pick<Citizen, 'put' | 'delete' | 'cas' | 'increment' | 'transact' | 'freeLock'>
+export interface HandedWrites {
+  put: Bound<typeof put>
+  delete: Bound<typeof deleteKey>
+  cas: Bound<typeof cas>
+  increment: Bound<typeof increment>
+  transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
+    request: TransactRequest<Then, Else>,
+    options?: CallOptions,
+  ): Promise<Transacted<Then, Else>>
+  freeLock: Bound<typeof freeLockAtOnce>
+}
+
+type Bound<Call> = Call extends (calls: LawCalls, ...rest: infer Rest) => infer Result
+  ? (...rest: Rest) => Result
+  : never
 
 /** Returns these writes, sent through `calls`. None of them depends on a read, so a repeat sends the same bytes. */
 export const writesThrough = (calls: LawCalls): HandedWrites => ({

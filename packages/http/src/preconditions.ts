@@ -107,7 +107,8 @@ export async function writeIf<const Step extends TransactStep>(
     throw error instanceof ResultLost && !error.ok && isOnly ? failed(condition) : error
   }
   // Without a guess, read the version by a decree too, so that a repeat with an Idempotency-Key finds the same one.
-  const readVersion = async () => (await citizen.transact({ then: get }, options)).results[0]?.version ?? null
+  const readVersion = async () =>
+    (await citizen.transact<typeof get, typeof get>({ then: get }, options)).results[0].version
   let [version = await readVersion()] = likely
   for (let attempts = 0; holds(condition, version); attempts++) {
     if (attempts === ATTEMPTS_MAX)

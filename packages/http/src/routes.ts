@@ -397,7 +397,7 @@ const OF_PRIESTS = byUrl(
     id: 'priests',
     summary: 'Lists the addresses of the priests, as far as this one knows them. It needs no majority.',
     takes: z.strictObject({}),
-    gives: z.object({ priests: s.listOf(z.object({ name: z.string(), url: z.string() })) }),
+    gives: s.priests,
     answerType: JSON_TYPE,
   },
   async ({ request, host }) =>

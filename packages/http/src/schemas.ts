@@ -95,6 +95,9 @@ export const stepResult = anyStep({
 /** A list in a result. */
 export const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
 
+const priest = z.object({ name: z.string(), url: z.string() }).register(NAMES, { id: 'Priest' })
+export const priests = z.object({ priests: listOf(priest) }).register(NAMES, { id: 'PriestsResult' })
+
 export const failure = z
   .object({
     error: z
