@@ -10,7 +10,7 @@ import {
 import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
-import { FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
+import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
 import { pendingRequest } from '../../src/requests/request.js'
 import {
   BETA,
@@ -537,6 +537,19 @@ test('a petition that names the session of another owner does not get the answer
   bench.endTurn()
   bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, bench.petitions[0]?.decree)
   expect([bench.citizen.told, bench.petitions.length]).toEqual([['1 OUTCOME_UNKNOWN unknown'], 2])
+})
+
+test("forwarded petitions that name the session of another owner do not use up that client's share", () => {
+  const bench = new Bench()
+  const follower = new TestRequester(true)
+  const askAs = (owner: string | null, id: number) =>
+    bench.requestTable.submit(
+      pendingRequest(follower, petition(id, CITIZEN_BYTES_MAX / 16), bench.clock.now() + 1_000, owner),
+    )
+  for (let id = 1; id <= 17; id++) askAs('shop', id)
+  askAs('billing', 18)
+  askAs(null, 19)
+  expect(follower.told).toEqual(['17 OVERLOADED none'])
 })
 
 test('a retry is answered with the number of its first execution', () => {
