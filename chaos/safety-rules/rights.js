@@ -1,5 +1,6 @@
 const RIGHTS_TEST = 'packages/citizen/test/accounts/rights.heavy.test.ts'
 const ACCOUNTS_TEST = 'packages/citizen/test/accounts/accounts.heavy.test.ts'
+const TEAMS_TEST = 'packages/law/test/executor/teams.test.ts'
 const HTTP_TEST = 'packages/http/test/accounts.heavy.test.ts'
 
 /** @type {readonly import('./entries.js').SafetyRule[]} */
@@ -88,6 +89,31 @@ export const RIGHTS = [
     name: 'forbidden-renewal',
     edit: ['packages/priest/src/store/lease-rights.ts', 'if (forbidden.size === 0) return null', 'return null'],
     test: [ACCOUNTS_TEST, 'a narrowing ends the leases that have something outside'],
+  },
+  {
+    name: 'inherited-session',
+    edit: ['packages/law/src/executor/law-executor.ts', 'this.sessions.endAllOf(name)', ''],
+    test: [TEAMS_TEST, 'from an old session'],
+  },
+  {
+    name: 'inherited-lease',
+    edit: ['packages/law/src/key-value/key-value-law.ts', 'this.leases.orphan(account)', ''],
+    test: [ACCOUNTS_TEST, 'the holder of a removed account is told before its lock is free'],
+  },
+  {
+    name: 'inherited-record',
+    edit: ['packages/law/src/key-value/key-value-law.ts', 'this.records.dropAllOf(account)', ''],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'a new account gets no replay of a removed one'],
+  },
+  {
+    name: 'release-in-lost-prefix',
+    edit: ['packages/law/src/key-value/key-value-law.ts', ' && !this.releasesBeyond(operation, writable)', ''],
+    test: [TEAMS_TEST, 'releases something in a lost prefix'],
+  },
+  {
+    name: 'replayed-secret',
+    edit: ['packages/priest/src/member.ts', 'this.isRefilling ? Accounts.NONE : ', ''],
+    test: [ACCOUNTS_TEST, 'a priest that refills a new disk admits no revoked secret'],
   },
   {
     name: 'revoked-watch',

@@ -210,6 +210,25 @@ test('each account has its own keys, and gets no replay after it has lost the ri
   island.closeCitizens()
 })
 
+test("a new account gets no replay of a removed one with its name, and a record takes none of a team's quota", async () => {
+  const doors = new MemoryDoors()
+  const island = await RightsIsland.with({}, () => ({ http: doors.http }))
+  const done = <T>(call: Promise<T>) => settled(island, call)
+  const admin = island.as('shared')
+  // The counter fills the prefix to its last byte.
+  await done(admin.limitPrefix('n', 202))
+  const values = []
+  for (let round = 0; round < 2; round++) {
+    const { secret } = await done(admin.accounts.add('worker', { write: ['n'] }))
+    const headers = { 'idempotency-key': 'k', authorization: `Bearer ${httpToken(secret)}` }
+    const count = () => done(doors.send('alpha', 'POST /v1/increment', { key: 'n' }, headers).reply)
+    values.push((await count()).json.value, (await count()).json.value)
+    await done(admin.accounts.remove('worker'))
+  }
+  expect(values).toEqual([1, 1, 2, 2])
+  island.closeCitizens()
+})
+
 describe('a lease or a lock', () => {
   const BOB = { name: 'l', ttlMs: 10_000, value: 'bob' }
 

@@ -98,7 +98,10 @@ export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> 
   readonly quotas?: readonly {
     readonly prefix: string
     readonly usedBytes: number
+    /** The memory of the prefix's locks, if it has any. They may take `limitBytes` too, apart from the keys. */
+    readonly lockBytes?: number | undefined
     readonly limitBytes: number
+    /** How much of the limit the keys or the locks take, whichever is more. */
     readonly usedPercent: number
   }[]
 }
@@ -127,7 +130,7 @@ export interface FinishRotationOptions extends CallOptions {
  * takes up to 2 s while a priest is absent.
  *
  * Once a call has revoked access, no later call can use that access to write, renew a lease or read linearizably. A
- * priest that lags, as with a new disk, may still serve it data from before the revocation.
+ * priest that lags may still serve it data from before the revocation.
  *
  * Calls reject like `put`, and also with:
  * - `FORBIDDEN` without the main secret.

@@ -115,10 +115,74 @@ describe('access', () => {
     expect([inside.signal.aborted, lease.signal.aborted, await stored('jobs/a')]).toEqual([false, true, null])
   })
 
+  test('an account cannot free a lock or delete a key in a prefix that it has lost, so both stay for their TTL', async () => {
+    await found()
+    const billing = clientOf(await add())
+    const lock = await done(billing.acquire('jobs/lock', { ttlMs: 6_000 }))
+    const lease = await done(billing.lease({ ttlMs: 6_000 }))
+    await done(billing.put('jobs/a', '1', { lease }))
+    await done(admin.accounts.set('billing', { write: ['billing/'] }))
+    const unlock = unlockBody('jobs/lock', await leaseOf('jobs/lock'))
+    expect(await failed(billing.propose(unlock))).toEqual(said('FORBIDDEN', 'none'))
+    expect(await done(lock.release())).toBe(false)
+    await done(lease.end())
+    expect([await stored('jobs/a'), (await leaseOf('jobs/lock')) > 0]).toEqual(['1', true])
+    await island.pass(7_000)
+    expect([await stored('jobs/a'), await leaseOf('jobs/lock')]).toEqual([null, 0])
+  })
+
+  test('the holder of a removed account is told before its lock is free, whatever a new one of its name does', async () => {
+    await found()
+    const held = await done(clientOf(await add()).acquire('jobs/lock', { ttlMs: 3_000 }))
+    const lease = await leaseOf('jobs/lock')
+    await done(admin.accounts.remove('billing'))
+    await done(clientOf(await add()).propose(endBody(lease)))
+    await done(admin.acquire('jobs/lock', { waitMs: 4_000 }))
+    expect(held.signal.aborted).toBe(true)
+  })
+
+  test('a priest that refills a new disk admits no revoked secret, and a valid one afterwards', async () => {
+    await found()
+    const [old, valid] = [await add(), await add({ write: ['shop/'] }, 'shop')]
+    for (let count = 0; count < 10; count++) await done(admin.put('filler', 'x'.repeat(200_000)))
+    await done(admin.accounts.remove('billing'))
+    const { follower } = island
+    follower.kill()
+    follower.wipe()
+    island.bytesPerMs = (_, to) => (to === follower.name ? 2_500 : Number.POSITIVE_INFINITY)
+    await island.pass(10)
+    await done(follower.start({ secret: SECRET }))
+    const local = { level: 'local', deadlineMs: 100 } as const
+    let triesInReplay = 0
+    while (follower.status.state !== 'legislator') {
+      if (follower.status.applied > 3) triesInReplay += 1
+      const stranger = clientOf(old, follower)
+      await failed(stranger.get('billing/a', local))
+      stranger.close()
+      await island.pass(20)
+    }
+    expect(triesInReplay).toBeGreaterThan(1)
+    expect(await done(clientOf(valid, follower).get('shop/a', local))).toMatchObject({ value: null })
+  })
+
+  test('a team that leaks locks meets its quota, which the status and the metrics show', async () => {
+    await found({}, () => ({ teamMetrics: true }))
+    await done(admin.limitPrefix('jobs/', 1024 * 1024))
+    const billing = clientOf(await add(), island.president)
+    const take = (count: number) => billing.acquire(`jobs/${count}`.padEnd(1_000), { value: 'x'.repeat(1_000) })
+    await done(Promise.all(Array.from({ length: 395 }, (_, count) => take(count))))
+    expect(await done(take(395).catch((error) => error))).toMatchObject({ reason: 'prefix-full', outcome: 'none' })
+    await done(billing.put('jobs/a', '1'))
+    const { accounts } = await done(admin.accounts.list())
+    expect(accounts[0]?.quotas).toMatchObject([{ lockBytes: 395 * 2_650, usedPercent: 99 }])
+    expect(await metric(island.president, 'paxon_quota_lock_bytes{prefix="jobs/"}')).toBe(395 * 2_650)
+    expect(await metric(island.president, 'paxon_team_lease_bytes{account="billing"}')).toBeGreaterThan(0)
+  })
+
   test('an account takes over the locks of an entry with its name, whose secrets it does not end', async () => {
     await found({ billing: BILLING })
     const entry = island.as('billing')
-    await done(entry.acquire('billing/lock'))
+    const held = await done(entry.acquire('billing/lock', { ttlMs: 3_000 }))
     const lease = await leaseOf('billing/lock')
     const added = await add()
     const { answer } = await done(clientOf(added).inquire(renewQuestion([lease])))
@@ -126,6 +190,10 @@ describe('access', () => {
     const removed = await done(admin.accounts.remove('billing'))
     expect([added.entryAt, removed.entryAt]).toEqual([island.names, island.names])
     await done(entry.put('billing/a', '1'))
+    // The lease was shared with the account, so it runs out.
+    await done(admin.acquire('billing/lock', { waitMs: 4_000 }))
+    expect(held.signal.aborted).toBe(true)
+    await done(entry.acquire('billing/other'))
   })
 
   test('a change of the main secret changes the URLs, and those on the older one are counted', async () => {

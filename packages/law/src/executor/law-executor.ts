@@ -3,6 +3,7 @@ import { ByteReader, ByteWriter, joined } from '../encoding.js'
 import {
   ACCOUNTS_LEVEL,
   DATES_LEVEL,
+  DISOWNING_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,
   FORGETTING_LEVEL,
@@ -586,7 +587,14 @@ export class LawExecutor {
     const accounts = this.accounts.changedBy(number, envelope)
     if (accounts === null) return OUT_OF_TURN
     this.rollHistory.accounts = accounts
+    if (envelope.terms === null && this.featureLevel >= DISOWNING_LEVEL) this.disown(number, envelope.name)
     return { kind: 'account' }
+  }
+
+  /** Takes from a removed account all that it owns by name, since a new account may get that name. */
+  private disown(number: number, name: string): void {
+    this.sessions.endAllOf(name)
+    this.onBuiltIn(number, (law) => law.disown(name))
   }
 
   private amend(number: number, envelope: AmendEnvelope): DecreeOutcome {
@@ -716,18 +724,19 @@ export class LawExecutor {
     if (this.terms.mode !== 'running') return { kind: 'paused' }
     if (session.isFullFor(petition.seq)) return FULL
     if (petition.ballot !== undefined) this.rollHistory.writeWithTtl(petition.ballot)
-    const answer = this.execute(petition.body, number, session)
+    const answer = this.execute(petition, number, session)
     const answered: Answered = { kind: 'answered', number, bytes: answer }
     this.sessions.keep(session, petition.seq, answered)
     return answered
   }
 
-  private execute(body: Uint8Array, number: number, session: Session): Uint8Array {
+  private execute({ body, stamp }: DecreeEnvelope, number: number, session: Session): Uint8Array {
     this.requireRevision(number)
+    const writable = stamp === undefined ? undefined : this.accounts.withVersion(stamp)?.write
     let answer: Uint8Array
     try {
       answer =
-        this.builtIn?.apply(body, number, this.lastTime, session.owner, session) ??
+        this.builtIn?.apply(body, number, this.lastTime, session.owner, session, writable) ??
         this.law.apply(this.copied(body), number, this.lastTime)
     } catch (thrown) {
       throw this.breakAt(number, 'threw', thrown)

@@ -119,6 +119,11 @@ export class Sessions {
     return session
   }
 
+  /** Ends the sessions of a removed account, with their kept answers. */
+  endAllOf(owner: string): void {
+    for (const session of this.byId.values()) if (session.owner === owner) this.end(session)
+  }
+
   acknowledge(session: Session, upTo: number): void {
     const { answers } = session
     const before = answers.bytes
@@ -206,11 +211,11 @@ export class Sessions {
     this.unlink(session)
   }
 
-  /** Removes a session from the list. Must not be called for the newest one, which is never moved or evicted. */
   private unlink(session: Session): void {
     if (session.older === null) this.oldest = session.newer
     else session.older.newer = session.newer
-    if (session.newer !== null) session.newer.older = session.older
+    if (session.newer === null) this.newest = session.older
+    else session.newer.older = session.older
   }
 
   private linkNewest(session: Session): void {

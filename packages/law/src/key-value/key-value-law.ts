@@ -1,6 +1,14 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined, PIECE_BYTES } from '../encoding.js'
-import { COUNTERS_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, IDEMPOTENCY_LEVEL } from '../feature-level.js'
+import {
+  COUNTERS_LEVEL,
+  DISOWNING_LEVEL,
+  EXPIRY_LEVEL,
+  FIRST_LEVEL,
+  HISTORY_LEVEL,
+  IDEMPOTENCY_LEVEL,
+  LOCK_QUOTAS_LEVEL,
+} from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law, type Restoring } from '../law.js'
 import {
@@ -14,7 +22,7 @@ import {
 import type { Answer, GetAnswer } from '../operations/answers.js'
 import type { Reason } from '../operations/fields.js'
 import { type Tag, tagOf } from '../operations/idempotency.js'
-import { leaseEnded } from '../operations/lease-operations.js'
+import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import { type Question, readQuestion } from '../operations/questions.js'
 import {
@@ -34,7 +42,7 @@ import { IdempotencyRecords } from './idempotency-records.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { keyOf } from './key-order.js'
 import { Leases, leaseBytes } from './leases.js'
-import type { Moment } from './locks.js'
+import { type Moment, placeBytes } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
 import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
 import { piecesOf } from './snapshot-lines.js'
@@ -93,7 +101,7 @@ export class KeyValueLaw implements Law {
   /** The memory limit for keys, leases and locks; null if the constructor's limits apply instead. */
   private bytesMax: number | null = null
   private prefixes = new PrefixLimits()
-  private leases = new Leases()
+  private leases = new Leases(this.prefixes)
   private records = new IdempotencyRecords()
   private clock = UNSWEPT
   /** The writes of the current decree; null unless a transaction or `onChanges` needs them. */
@@ -144,6 +152,7 @@ export class KeyValueLaw implements Law {
    * @param asker the sender's account or rights-file entry; null for the main secret. An account sees other owners'
    * leases as ended
    * @param earlier the session's earlier petitions, to which a transaction's conditions may refer
+   * @param writable the prefixes that `asker` may write, if it is an account
    */
   apply(
     decree: Uint8Array,
@@ -151,6 +160,7 @@ export class KeyValueLaw implements Law {
     time = 0,
     asker: string | null = null,
     earlier?: EarlierPetitions,
+    writable?: readonly string[],
   ): Uint8Array {
     const read = readOperation(decree, this.level)
     if (typeof read === 'string') return encodeJson({ refused: read })
@@ -159,7 +169,11 @@ export class KeyValueLaw implements Law {
     const operation = 'then' in read ? withVersions(read, earlier) : read
     const attaches = isAttachedForm(decree)
     const carryOut = (): Answer => {
-      const result = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
+      const result = this.telling(
+        number,
+        () => this.carryOut(operation, { number, time }, asker, attaches, writable),
+        operation,
+      )
       return typeof result === 'string' ? { refused: result } : result
     }
     const answer = tag === null ? carryOut() : this.once(tag, operation, { number, time }, asker, carryOut)
@@ -194,8 +208,14 @@ export class KeyValueLaw implements Law {
     return encodePutAnswer(version)
   }
 
-  private carryOut(operation: Operation, now: Moment, asker: string | null, attaches: boolean): Answer | Reason {
-    const foreign = asker === null ? null : this.answerForForeignLease(operation, asker)
+  private carryOut(
+    operation: Operation,
+    now: Moment,
+    asker: string | null,
+    attaches: boolean,
+    writable?: readonly string[],
+  ): Answer | Reason {
+    const foreign = asker === null ? null : this.answerForForeignLease(operation, asker, writable)
     if (foreign !== null) return foreign
     const { leases } = this
     const { number } = now
@@ -217,9 +237,9 @@ export class KeyValueLaw implements Law {
         this.bytesMax = operation.bytes
         return { limit: operation.bytes, used: this.bytes + this.leases.bytes }
       case 'limitPrefix':
-        return this.prefixes.set(operation.prefix, operation.bytes, this.entries)
+        return this.prefixes.set(operation.prefix, operation.bytes, this.entries, leases)
       case 'lease': {
-        const refusal = this.refusalForLeases(leaseBytes(asker))
+        const refusal = this.refusalByLeaseQuota(asker, writable) ?? this.refusalForLeases(leaseBytes(asker))
         if (refusal !== null) return refusal
         leases.grant(number, operation.ttl, asker)
         return { lease: number }
@@ -234,7 +254,11 @@ export class KeyValueLaw implements Law {
       case 'lock':
       case 'share':
       case 'steal':
-        return leases.request(operation, now, (moreBytes) => this.refusalForLeases(moreBytes))
+        return leases.request(
+          operation,
+          now,
+          (moreBytes) => this.refusalByLockQuota(operation, moreBytes) ?? this.refusalForLeases(moreBytes),
+        )
       case 'free':
         return { freed: leases.free(operation, now) }
       case 'freeToken':
@@ -247,9 +271,14 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * If `operation` uses a lease that `asker` does not own, answers as if that lease had ended. Otherwise returns null.
+   * If `operation` uses a lease that `asker` does not own, or releases what `asker` may no longer write, answers as if
+   * that lease had ended. Otherwise returns null.
    */
-  private answerForForeignLease(operation: Operation, asker: string): Answer | Reason | null {
+  private answerForForeignLease(
+    operation: Operation,
+    asker: string,
+    writable?: readonly string[],
+  ): Answer | Reason | null {
     const refusalOf = (user: Operation | TransactOperation) =>
       'lease' in user && !this.hasLease(user.lease, asker) ? leaseEnded(user.lease) : null
     if ('then' in operation) {
@@ -260,7 +289,24 @@ export class KeyValueLaw implements Law {
     }
     const refusal = refusalOf(operation)
     const { ifForeignLease = refusal } = rowOfOperation(operation)
-    return refusal === null ? null : ifForeignLease
+    return refusal === null && !this.releasesBeyond(operation, writable) ? null : ifForeignLease
+  }
+
+  /**
+   * @internal Whether `operation` ends a lease that has a key or lock outside an account's prefixes `writable`, or
+   * frees such a lock. Leaving a lock's queue frees nothing.
+   */
+  releasesBeyond(operation: Operation, writable?: readonly string[]): boolean {
+    if (writable === undefined || this.level < DISOWNING_LEVEL) return false
+    if (operation.op === 'end') return !this.leases.isWithin(operation.lease, writable)
+    if (operation.op !== 'unlock' || writable.some((prefix) => operation.lock.startsWith(prefix))) return false
+    return this.leases.holdersOf(operation.lock).some(({ lease }) => lease === operation.lease)
+  }
+
+  /** @internal Takes from a removed account what it owns by name. */
+  disown(account: string): void {
+    this.leases.orphan(account)
+    this.records.dropAllOf(account)
   }
 
   /** Writes a key and returns null, or changes nothing and returns the reason for the refusal. */
@@ -310,6 +356,19 @@ export class KeyValueLaw implements Law {
     if (this.level >= EXPIRY_LEVEL && leases.bytes + moreBytes <= LEASES_ROOM_BYTES) return null
     if (bytesMax !== null) return this.refusalForSize(0, 0, this.bytes, moreBytes)
     return leases.bytes + moreBytes > MEMORY_MAX_DEFAULT ? memoryExceeded(MEMORY_MAX_DEFAULT) : null
+  }
+
+  private refusalByLeaseQuota(asker: string | null, writable?: readonly string[]): Reason | null {
+    if (asker === null || writable === undefined || this.level < LOCK_QUOTAS_LEVEL) return null
+    return this.prefixes.refusalForLeases(asker, writable, this.leases.bytesOf(asker) + leaseBytes(asker))
+  }
+
+  /** A steal is judged by its net effect, so that leaked locks can be taken over where no new one fits. */
+  private refusalByLockQuota({ op, lock }: AnyLockRequest, moreBytes: number): Reason | null {
+    if (this.level < LOCK_QUOTAS_LEVEL) return null
+    const evicted = op === 'steal' ? this.leases.holdersOf(lock) : []
+    const freedBytes = evicted.reduce((bytes, { value }) => bytes + placeBytes(lock, value), 0)
+    return this.prefixes.refusalForLock(lock, moreBytes - freedBytes)
   }
 
   /** Writes a key without checking any limit. @param entry the key's entry before this write */
@@ -728,9 +787,21 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
-  /** The memory use of each prefix that has a limit. */
-  get prefixUse(): (PrefixUse & { readonly usedPercent: number })[] {
-    return this.prefixes.uses.map((use) => ({ ...use, usedPercent: percentOf(use.usedBytes, use.limitBytes) }))
+  /**
+   * The memory use of each prefix that has a limit. `lockBytes` is absent if no locks count against the limit.
+   * `usedPercent` refers to the keys or the locks, whichever take more.
+   */
+  get prefixUse(): (Omit<PrefixUse, 'lockBytes'> & { readonly lockBytes?: number; readonly usedPercent: number })[] {
+    return this.prefixes.uses.map(({ lockBytes: counted, ...use }) => {
+      const lockBytes = this.level < LOCK_QUOTAS_LEVEL ? 0 : counted
+      const usedPercent = percentOf(Math.max(use.usedBytes, lockBytes), use.limitBytes)
+      return { ...use, ...(lockBytes > 0 && { lockBytes }), usedPercent }
+    })
+  }
+
+  /** @internal The memory of an account's leases, excluding their locks. */
+  leaseBytesOf(account: string): number {
+    return this.leases.bytesOf(account)
   }
 
   /**
@@ -752,7 +823,7 @@ export class KeyValueLaw implements Law {
    */
   copy(): KeyValueLaw {
     const copy = this.copyOfKeys(true)
-    copy.leases = this.leases.copy()
+    copy.leases = this.leases.copy(copy.prefixes)
     return copy
   }
 

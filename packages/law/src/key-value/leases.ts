@@ -20,6 +20,7 @@ import { keyOf, sortKeyOf } from './key-order.js'
 import {
   appended,
   type LockHolder,
+  type LockQuotas,
   Locks,
   type Moment,
   placeBytes,
@@ -35,7 +36,7 @@ export const LEASE_BYTES = 100
 
 interface Lease {
   readonly ttl: number
-  /** The account or rights-file entry that created the lease; null for the parliament's main secret. */
+  /** The account or rights-file entry that created the lease; null for the main secret or a removed account. */
   readonly owner: string | null
   /** The sorted names of the locks that the lease holds or waits for. */
   locks: readonly string[]
@@ -68,11 +69,17 @@ export class Leases {
   private owned = new Tree<Owned, undefined>(byLease)
   /** The live leases that lost a lock to `steal` or `free`; see {@link renewed}. */
   private deprived = new Tree<number, undefined>(byNumber)
-  private locks = new Locks()
+  private locks: Locks
   /** The memory of the leases, excluding their locks. */
   private usedBytes = 0
   /** The total memory of the leases and lock lists ever replaced or removed, whether or not a copy shared them. */
   private droppedBytes = 0
+  /** The memory of each owner's leases, excluding their locks. */
+  private bytesByOwner = new Map<string, number>()
+
+  constructor(quotas: LockQuotas) {
+    this.locks = new Locks(quotas)
+  }
 
   /** The estimated memory of leases and locks. Attaching a key to a lease is not charged. */
   get bytes(): number {
@@ -127,18 +134,49 @@ export class Leases {
   /** Creates a lease. Its id `lease` must be higher than all earlier ones. */
   grant(lease: number, ttl: number, owner: string | null = null): void {
     this.living.set(lease, { ttl, owner, locks: NO_LOCKS })
-    this.usedBytes += leaseBytes(owner)
+    this.count(owner, 1)
+  }
+
+  /** The memory of an owner's leases, excluding their locks. */
+  bytesOf(owner: string): number {
+    return this.bytesByOwner.get(owner) ?? 0
+  }
+
+  private count(owner: string | null, sign: 1 | -1): void {
+    const moreBytes = sign * leaseBytes(owner)
+    this.usedBytes += moreBytes
+    if (owner === null) return
+    const bytes = this.bytesOf(owner) + moreBytes
+    if (bytes === 0) this.bytesByOwner.delete(owner)
+    else this.bytesByOwner.set(owner, bytes)
+  }
+
+  /**
+   * Leaves all leases of `owner` without an owner, so that no account can renew or end them. They then expire. Ending
+   * them now would free locks whose holders still rely on the TTL.
+   */
+  orphan(owner: string): void {
+    if (!this.bytesByOwner.has(owner)) return
+    const own: [number, Lease][] = []
+    this.living.forEachPair((id, lease) => void (lease.owner === owner && own.push([id, lease])))
+    for (const [id, { ttl, locks }] of own) {
+      this.living.set(id, { ttl, owner: null, locks })
+      this.unshared.delete(id)
+      this.count(owner, -1)
+      this.count(null, 1)
+      this.droppedBytes += leaseBytes(owner)
+    }
   }
 
   /** Ends a lease, and removes it from all locks and queues. The caller must delete its keys afterwards. */
   end(lease: number, now: Moment): void {
     for (const name of this.living.get(lease)?.locks ?? []) this.locks.leave(name, lease, now)
-    const bytes = leaseBytes(this.ownerOf(lease) ?? null)
+    const owner = this.ownerOf(lease) ?? null
     if (!this.living.delete(lease)) return
     this.unshared.delete(lease)
     if (this.deprived.size > 0) this.deprived.delete(lease)
-    this.usedBytes -= bytes
-    this.droppedBytes += bytes
+    this.count(owner, -1)
+    this.droppedBytes += leaseBytes(owner)
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
     invariant(this.usedBytes >= LEASE_BYTES * this.size, 'the memory of each lease is counted')
     invariant(this.size > 0 || this.bytes === 0, 'no leases and locks take memory after the last lease has ended')
@@ -343,6 +381,13 @@ export class Leases {
     return this.locks.entriesIn(range, time)
   }
 
+  /** Adds up the memory of the locks with a prefix. This scans them. */
+  lockBytesWith(prefix: string): number {
+    let bytes = 0
+    for (const [name, , , value] of this.locksIn({ prefix }, 0)) bytes += placeBytes(name, value)
+    return bytes
+  }
+
   /**
    * Returns a lease's entry in the answer to a renewal; null if the lease has ended.
    *
@@ -363,15 +408,16 @@ export class Leases {
     return withQueues ? { lease, locks, queues } : { lease, locks }
   }
 
-  copy(): Leases {
+  copy(quotas: LockQuotas): Leases {
     this.unshared.clear()
-    const copy = new Leases()
+    const copy = new Leases(quotas)
     copy.living = this.living.copy()
     copy.ended = this.ended.copy()
     copy.owned = this.owned.copy()
-    copy.locks = this.locks.copy()
+    copy.locks = this.locks.copy(quotas)
     copy.deprived = this.deprived.copy()
     copy.usedBytes = this.usedBytes
+    copy.bytesByOwner = new Map(this.bytesByOwner)
     return copy
   }
 

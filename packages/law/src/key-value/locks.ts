@@ -37,6 +37,11 @@ export interface Moment {
   readonly time: number
 }
 
+/** Is told of each change of a lock's memory, which counts against the limits of its prefixes. */
+export interface LockQuotas {
+  countLock(name: string, moreBytes: number): void
+}
+
 const NOBODY: Lock = { holders: [], waiting: 0 }
 
 /**
@@ -61,6 +66,11 @@ export class Locks {
   private droppedBytes = 0
   /** If not null, collects the names of the locks whose holders change. */
   changed: Set<string> | null = null
+  private readonly quotas: LockQuotas
+
+  constructor(quotas: LockQuotas) {
+    this.quotas = quotas
+  }
 
   get bytes(): number {
     return this.usedBytes
@@ -126,7 +136,7 @@ export class Locks {
   enter(name: string, place: Place, now: Moment): void {
     const before = this.lockOf(name)
     const { holders, waiting } = before
-    this.usedBytes += placeBytes(name, place.value)
+    this.charge(name, placeBytes(name, place.value))
     if (waiting === 0 && this.hasRoomFor(name, before, place))
       return this.set(name, before, { holders: withItem(holders, holders.length, holding(place, now)), waiting })
     this.queues.add(name, place)
@@ -153,7 +163,7 @@ export class Locks {
     const waiter = this.queues.remove(name, place.lease)
     if (waiter !== undefined) this.forget(name, waiter)
     for (const holder of before.holders) this.forget(name, holder)
-    this.usedBytes += placeBytes(name, place.value)
+    this.charge(name, placeBytes(name, place.value))
     this.set(name, before, { holders: [holding(place, now)], waiting: before.waiting - (waiter === undefined ? 0 : 1) })
     return before.holders
   }
@@ -266,8 +276,13 @@ export class Locks {
 
   private forget(name: string, { value }: Place): void {
     const bytes = placeBytes(name, value)
-    this.usedBytes -= bytes
+    this.charge(name, -bytes)
     this.droppedBytes += bytes
+  }
+
+  private charge(name: string, moreBytes: number): void {
+    this.usedBytes += moreBytes
+    this.quotas.countLock(name, moreBytes)
   }
 
   /** Returns a lock's holders and waiters. If `lease` is given, only that lease is listed. */
@@ -296,8 +311,8 @@ export class Locks {
     }
   }
 
-  copy(): Locks {
-    const copy = new Locks()
+  copy(quotas: LockQuotas): Locks {
+    const copy = new Locks(quotas)
     copy.locks = this.sorted().copy()
     copy.queues = this.queues.copy()
     copy.free = this.free.copy()
@@ -324,7 +339,7 @@ export class Locks {
       before,
       isHolder ? { holders: appended(holders, place), waiting } : { holders, waiting: waiting + 1 },
     )
-    this.usedBytes += placeBytes(name, place.value)
+    this.charge(name, placeBytes(name, place.value))
   }
 }
 

@@ -2,16 +2,19 @@ import { PREFIX_LIMITS_MAX } from '../limits.js'
 import type { PrefixLimitAnswer } from '../operations/answers.js'
 import type { Reason } from '../operations/fields.js'
 import { compare, type Entries } from './entries.js'
+import type { Leases } from './leases.js'
 
-/** A prefix with a limit, and the memory that its keys take. */
+/** A prefix with a limit, and the memory that its keys and its locks take. */
 export interface PrefixUse {
   readonly prefix: string
   readonly usedBytes: number
+  readonly lockBytes: number
   readonly limitBytes: number
 }
 
 interface Counted extends PrefixUse {
   usedBytes: number
+  lockBytes: number
   /** The enclosing limit, if any: for `a/b/`, that of `a/`. Of several, the one with the longest prefix. */
   readonly outer: Counted | undefined
 }
@@ -19,6 +22,8 @@ interface Counted extends PrefixUse {
 /**
  * The memory limits of key prefixes. A key counts against every prefix that it starts with. Only the limits are saved
  * in snapshots: the usage is a running total, which a restored priest recounts.
+ *
+ * A limit applies to keys, locks and leases separately, so a team whose keys fill it can still lock in order to clean up.
  */
 export class PrefixLimits {
   /** Sorted by prefix, so each limit comes after those that enclose it. */
@@ -30,7 +35,7 @@ export class PrefixLimits {
 
   /** The current limits and their usage, sorted by prefix. */
   get uses(): PrefixUse[] {
-    return this.limits.map(({ prefix, usedBytes, limitBytes }) => ({ prefix, usedBytes, limitBytes }))
+    return this.limits.map(({ outer, ...use }) => use)
   }
 
   /** The current usage of each prefix, to pass to {@link refusalSince} later. */
@@ -38,14 +43,15 @@ export class PrefixLimits {
     return this.limits.map(({ usedBytes }) => usedBytes)
   }
 
-  /** Sets a prefix's limit, or removes it if `limitBytes` is null. Scans `entries` for the usage of a new prefix. */
-  set(prefix: string, limitBytes: number | null, entries: Entries): PrefixLimitAnswer | Reason {
+  /** Sets a prefix's limit, or removes it if `limitBytes` is null. Scans the keys and locks of a new prefix. */
+  set(prefix: string, limitBytes: number | null, entries: Entries, leases: Leases): PrefixLimitAnswer | Reason {
     const before = this.limits.find((limit) => limit.prefix === prefix)
     const others = this.limits.filter((limit) => limit !== before)
     if (limitBytes !== null && others.length >= PREFIX_LIMITS_MAX)
       return `${PREFIX_LIMITS_MAX} prefixes have a limit already: remove one before you set another`
     const usedBytes = before?.usedBytes ?? bytesWith(prefix, entries)
-    this.arrange(limitBytes === null ? others : [...others, { prefix, usedBytes, limitBytes }])
+    const lockBytes = before?.lockBytes ?? leases.lockBytesWith(prefix)
+    this.arrange(limitBytes === null ? others : [...others, { prefix, usedBytes, lockBytes, limitBytes }])
     return { limit: limitBytes, previous: before?.limitBytes ?? null, used: usedBytes }
   }
 
@@ -60,6 +66,35 @@ export class PrefixLimits {
     for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer)
       if (limit.usedBytes + moreBytes > limit.limitBytes) return exceeded(limit)
     return null
+  }
+
+  /** Like {@link count}, for a lock's holders and waiters. */
+  countLock(name: string, moreBytes: number): void {
+    for (let limit = this.innermost(name); limit !== undefined; limit = limit.outer) limit.lockBytes += moreBytes
+  }
+
+  /** Like {@link refusalFor}, for a lock's holders and waiters. */
+  refusalForLock(name: string, moreBytes: number): Reason | null {
+    if (moreBytes <= 0) return null
+    for (let limit = this.innermost(name); limit !== undefined; limit = limit.outer)
+      if (limit.lockBytes + moreBytes > limit.limitBytes) return exceeded(limit, 'its locks')
+    return null
+  }
+
+  /**
+   * Checks whether an account's leases may take `bytes`. A lease has no prefix, so the account's own prefixes decide:
+   * each has the smallest limit that encloses it, and the largest of those applies.
+   */
+  refusalForLeases(account: string, writable: readonly string[], bytes: number): Reason | null {
+    let largest: Counted | undefined
+    for (const prefix of writable) {
+      let smallest = this.innermost(prefix)
+      for (let limit = smallest; limit !== undefined; limit = limit.outer)
+        if (limit.limitBytes < (smallest?.limitBytes ?? 0)) smallest = limit
+      if ((smallest?.limitBytes ?? 0) > (largest?.limitBytes ?? 0)) largest = smallest
+    }
+    if (largest === undefined || bytes <= largest.limitBytes) return null
+    return exceeded(largest, `the leases of the account ${account}`)
   }
 
   /** Like {@link refusalFor}, for the net effect of a transaction. @param totals the usage before its first step */
@@ -93,8 +128,8 @@ export class PrefixLimits {
 
   private arrange(uses: readonly PrefixUse[]): void {
     this.limits = []
-    for (const { prefix, usedBytes, limitBytes } of uses.toSorted((a, b) => compare(a.prefix, b.prefix)))
-      this.limits.push({ prefix, usedBytes, limitBytes, outer: this.innermost(prefix) })
+    for (const { prefix, usedBytes, lockBytes, limitBytes } of uses.toSorted((a, b) => compare(a.prefix, b.prefix)))
+      this.limits.push({ prefix, usedBytes, lockBytes, limitBytes, outer: this.innermost(prefix) })
   }
 }
 
@@ -107,5 +142,10 @@ function bytesWith(prefix: string, entries: Entries): number {
   return bytes
 }
 
-const exceeded = ({ prefix, limitBytes }: PrefixUse): Reason =>
-  `the keys with the prefix ${JSON.stringify(prefix)} may take ${limitBytes} bytes of memory, and this would exceed it: delete some, or set a higher limit`
+/** Clients recognise a full prefix by the first words, so these are the same if `others` than keys are refused. */
+function exceeded({ prefix, limitBytes }: PrefixUse, others?: string): Reason {
+  const limit = `the keys with the prefix ${JSON.stringify(prefix)} may take ${limitBytes} bytes of memory`
+  return others === undefined
+    ? `${limit}, and this would exceed it: delete some, or set a higher limit`
+    : `${limit}, and so may ${others}, which this would exceed: release some, or set a higher limit`
+}

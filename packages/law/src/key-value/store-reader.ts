@@ -19,7 +19,6 @@ export class StoreReader {
   private readonly law: Named
   private readonly lines = new LineReader()
   private readonly entries = Entries.loading()
-  private readonly leases = new Leases()
   private readonly records = new IdempotencyRecords()
   private head: Head | null = null
   /** Empty before the first key. */
@@ -39,17 +38,17 @@ export class StoreReader {
 
   finish() {
     this.lines.finish()
-    const { head, leases, records, units, bytes } = this
+    const { head, records, units, bytes } = this
     if (head === null) throw notASnapshot('its header is missing')
     const entries = this.entries.finish()
     if (entries === null) throw notASnapshot('a key occurs twice')
-    return { ...head, entries, leases, records, units, bytes }
+    return { ...head, entries, records, units, bytes }
   }
 
-  private addLine(line: Line, { level, prefixes }: Head): void {
+  private addLine(line: Line, { level, prefixes, leases }: Head): void {
     const [key, value, version, lease = 0, endsAt = 0] = line
     if (this.lastKey === '' && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
-      if (!this.leases.read(line)) throw notASnapshot('a lease or a lock is malformed')
+      if (!leases.read(line)) throw notASnapshot('a lease or a lock is malformed')
       return
     }
     if (this.lastKey === '' && key === true) {
@@ -63,7 +62,7 @@ export class StoreReader {
     const bytes = bytesOf(key, value, endsAt)
     const entry = entryOf(key, value, version, bytes, lease, endsAt)
     this.entries.add(entry)
-    if (lease !== 0) this.leases.own(lease, entry.sortKey)
+    if (lease !== 0) leases.own(lease, entry.sortKey)
     this.units += key.length + value.length
     this.bytes += bytes
     prefixes.count(key, bytes)
@@ -78,12 +77,13 @@ function headOf(line: Line, law: Named) {
   if (name !== law.name || version !== law.version) throw notASnapshot('its header names another law or version')
   if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
     throw notASnapshot('its header is malformed')
-  return { level, bytesMax, clock: { at, sweptAt }, prefixes: new PrefixLimits(limits.map(prefixLimitOf)) }
+  const prefixes = new PrefixLimits(limits.map(prefixLimitOf))
+  return { level, bytesMax, clock: { at, sweptAt }, prefixes, leases: new Leases(prefixes) }
 }
 
-/** Parses a prefix limit. Its usage starts at 0, and is counted as the keys are read. */
+/** Parses a prefix limit. Its usage starts at 0, and is counted as the locks and keys are read. */
 function prefixLimitOf(json: unknown): PrefixUse {
   const [prefix, limitBytes]: Line = Array.isArray(json) ? json : []
   if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix is malformed')
-  return { prefix, limitBytes, usedBytes: 0 }
+  return { prefix, limitBytes, usedBytes: 0, lockBytes: 0 }
 }

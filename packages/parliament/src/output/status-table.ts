@@ -209,8 +209,10 @@ export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
 
 type Quota = ReturnType<typeof fullestPrefixes>[number]
 
-export const quotaText = ({ prefix, usedBytes, limitBytes, usedPercent }: Quota): string =>
-  `"${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)})`
+export function quotaText({ prefix, usedBytes, lockBytes, limitBytes, usedPercent }: Quota): string {
+  const locks = lockBytes === undefined ? '' : `, and ${sizeText(lockBytes)} of locks`
+  return `"${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)}${locks})`
+}
 
 /** Returns the health verdict and one line per problem, or nothing if all is well. */
 export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {

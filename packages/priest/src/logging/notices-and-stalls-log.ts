@@ -309,7 +309,7 @@ export class StoreLog {
       if (reached > before)
         this.log.warn(
           { event: 'prefix nearly full', ...use },
-          `finds that the prefix ${quoted(use.prefix)} is ${use.usedPercent}% full, and refuses writes that do not fit: delete keys, or raise its limit with "parliament decree limit SIZE --prefix PREFIX"`,
+          `finds that the prefix ${quoted(use.prefix)} is ${use.usedPercent}% full, and refuses writes and locks that do not fit: delete keys or free locks, or raise its limit with "parliament decree limit SIZE --prefix PREFIX"`,
         )
       else if (reached === 0 && before > 0)
         this.log.info(

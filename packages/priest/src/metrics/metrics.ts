@@ -150,11 +150,13 @@ function ofTeams({ status, counts, member }: MetricsFacts): Metric[] {
     const series = [...counts.teams.byAccount].map(([account, count]): Series => [{ account }, count[field]])
     return labelled(name, 'counter', series, help)
   }
-  const byPrefix = (name: string, field: 'usedBytes' | 'limitBytes', help: string) => {
-    const series = quotas.map((quota): Series => [{ prefix: quota.prefix }, quota[field]])
+  const byPrefix = (name: string, field: 'usedBytes' | 'lockBytes' | 'limitBytes', help: string) => {
+    const series = quotas.map((quota): Series => [{ prefix: quota.prefix }, quota[field] ?? 0])
     return labelled(name, 'gauge', series, help)
   }
-  const fullest = (member?.lawKeeper.accounts.all ?? []).flatMap((account): Series[] => {
+  const accounts = member?.lawKeeper.accounts.all ?? []
+  const leases = accounts.map(({ name }): Series => [{ account: name }, member?.store?.law.leaseBytesOf(name) ?? 0])
+  const fullest = accounts.flatMap((account): Series[] => {
     const quota = quotas.find(({ prefix }) => reachesInto(account, prefix))
     return quota === undefined ? [] : [[{ account: account.name, prefix: quota.prefix }, quota.usedPercent / 100]]
   })
@@ -165,8 +167,10 @@ function ofTeams({ status, counts, member }: MetricsFacts): Metric[] {
     byAccount('paxon_team_limited_total', 'limited', 'Tries of writes that the limit of the account has refused.'),
     byAccount('paxon_team_store_refused_total', 'refused', 'Requests that the store has refused, as for a full quota.'),
     labelled('paxon_team_quota_used_ratio', 'gauge', fullest, 'How full the fullest quota is that it may write to.'),
+    labelled('paxon_team_lease_bytes', 'gauge', leases, 'Memory that its leases take.'),
     byPrefix('paxon_quota_used_bytes', 'usedBytes', 'Memory that the keys with this prefix take.'),
-    byPrefix('paxon_quota_limit_bytes', 'limitBytes', 'The memory that they may take.'),
+    byPrefix('paxon_quota_lock_bytes', 'lockBytes', 'Memory that the locks with this prefix take.'),
+    byPrefix('paxon_quota_limit_bytes', 'limitBytes', 'The memory that the keys may take, and the locks too.'),
   ]
 }
 

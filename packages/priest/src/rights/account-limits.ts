@@ -14,7 +14,7 @@ export interface AccountLimitsOptions {
   readonly clock: Clock
   readonly accounts: () => Accounts
   /** Returns an id for the lock or lease of `owner` that a request body releases; null if it releases nothing. */
-  readonly freedBy: (body: Uint8Array, owner: string) => string | null
+  readonly freedBy: (body: Uint8Array, owner: Account) => string | null
 }
 
 /**
@@ -107,13 +107,13 @@ export class AccountLimits {
     return use
   }
 
-  private isSpared(request: LimitedRequest, { name }: Account, use: Use, now: number): boolean {
+  private isSpared(request: LimitedRequest, account: Account, use: Use, now: number): boolean {
     const { type, body } = request.message
     if (type === 'session' && now - use.spareSessionAt >= SPARE_SESSION_MS) {
       use.spareSessionAt = now
       return true
     }
-    const freed = type === 'petition' && body !== undefined ? this.options.freedBy(body, name) : null
+    const freed = type === 'petition' && body !== undefined ? this.options.freedBy(body, account) : null
     if (freed === null) return false
     // Forget the release requests that have been answered. They are answered roughly in order, so stop at the first
     // open one.

@@ -8,7 +8,7 @@ import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
  * replicated, so for them the president checks too.
  */
 
-type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
+type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin' | 'releasesBeyond'>
 
 /**
  * An id that no lease can have. A lease's id is its decree number, and decree 1 cannot create a lease, since a session
@@ -41,15 +41,16 @@ export function withoutForbiddenLeases(
 }
 
 /**
- * Returns the store's authorization rule. A client needs no right to unlock a lock held by its own lease, just as it
- * needs none to end that lease.
+ * Returns the store's authorization rule. A client needs no right to unlock with its own lease, just as it needs none
+ * to end that lease, unless the law would ignore the request because an account has lost the prefix.
  */
 export const bodyRuleOf =
   (law: OwnLeases): BodyRule =>
   (type, body, rights) => {
     const objection = toKeyValueBody(type, body, rights)
     const read = objection !== null && type === 'petition' ? readOperation(body) : ''
-    return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, rights.name) ? null : objection
+    if (typeof read === 'string' || read.op !== 'unlock' || !law.hasLease(read.lease, rights.name)) return objection
+    return rights.account !== null && law.releasesBeyond(read, rights.write) ? objection : null
   }
 
 /**
@@ -64,12 +65,13 @@ export function mayBeRelease(body: Uint8Array): boolean {
 /** Returns an id for the lease that a body ends, or for the lock or queue position that it gives up; otherwise null. */
 export function freedBy(
   body: Uint8Array,
-  owner: string,
-  law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace'>,
+  { name, write }: Pick<Rights, 'name' | 'write'>,
+  law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace' | 'releasesBeyond'>,
 ): string | null {
   const read = mayBeRelease(body) ? readOperation(body) : ''
-  if (typeof read === 'string' || (read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, owner))
+  if (typeof read === 'string' || (read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, name))
     return null
+  if (law.releasesBeyond(read, write)) return null
   if (read.op === 'end') return `${read.lease}`
   return law.hasPlace(read.lock, read.lease) ? `${read.lease} ${read.lock}` : null
 }
