@@ -1,4 +1,4 @@
-import { COUNTERS_LEVEL, KeyValueLaw, LawExecutor } from '@paxon/law'
+import { COUNTERS_LEVEL, KeyValueLaw, LawExecutor, LOCK_QUOTAS_LEVEL } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
 import { readJson } from '../world/law.js'
@@ -17,6 +17,15 @@ export type Asked =
   | { readonly op: 'limitPrefix'; readonly prefix: string; readonly bytes: number | null }
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'transact2'; readonly if: []; readonly then: readonly Step[]; readonly else: [] }
+  | {
+      readonly op: 'lock'
+      readonly lock: string
+      readonly lease: number
+      readonly permits: 1
+      readonly value: string
+      readonly wait: false
+    }
+  | { readonly op: 'unlock'; readonly lock: string; readonly lease: number }
 
 /** The part of an answer that is checked. */
 type Result = 'written' | 'refused' | `${number} bytes used`
@@ -30,17 +39,40 @@ export interface Told {
 type Keys = Map<string, { readonly value: string; readonly expires: boolean }>
 
 /**
- * Checks size limits on key prefixes: a write must be refused if and only if it grows a prefix beyond its limit. The
- * model recounts all keys for each decree, and uses the real law only to learn which keys expire.
+ * Checks size limits on key prefixes: a write must be refused if and only if it grows a prefix beyond its limit, and so
+ * must a lock, counted apart from the keys. The model recounts all keys and locks for each decree, and uses the real
+ * law only to learn which keys and leases expire.
  */
 export function checkPrefixLimits(told: readonly Told[], decrees: readonly Decree[], level: number, verdict: Verdict) {
   const limits = new Map<string, number | null>()
   let keys: Keys = new Map()
+  const locks = new Map<string, { readonly lease: number; readonly value: string }>()
+  const lockBytesOf = (prefix: string) =>
+    [...locks].reduce(
+      (sum, [lock, { value }]) => sum + (lock.startsWith(prefix) ? 650 + lock.length + value.length : 0),
+      0,
+    )
   const expected = new Map<number, Result>()
   const carryOut = (asked: Asked): Result => {
     if (asked.op === 'limitPrefix') {
       limits.set(asked.prefix, asked.bytes)
       return `${bytesOf(keys, asked.prefix)} bytes used`
+    }
+    for (const [lock, { lease }] of locks) if (!law.hasLease(lease)) locks.delete(lock)
+    if (asked.op === 'unlock') {
+      if (locks.get(asked.lock)?.lease === asked.lease) locks.delete(asked.lock)
+      return 'written'
+    }
+    if (asked.op === 'lock') {
+      if (!law.hasLease(asked.lease)) return 'refused'
+      if (locks.has(asked.lock)) return 'written'
+      locks.set(asked.lock, asked)
+      const isOver = [...limits].some(
+        ([prefix, limit]) => asked.lock.startsWith(prefix) && lockBytesOf(prefix) > (limit ?? Number.POSITIVE_INFINITY),
+      )
+      if (!isOver || executor.level < LOCK_QUOTAS_LEVEL) return 'written'
+      locks.delete(asked.lock)
+      return 'refused'
     }
     const steps = asked.op === 'put' ? [{ put: asked.key, value: asked.value }] : asked.then
     const after = changed(keys, steps)
@@ -67,7 +99,7 @@ export function checkPrefixLimits(told: readonly Told[], decrees: readonly Decre
   }
   const executor = new LawExecutor(law, { seats: [], alpha: 1, level })
   for (const [index, decree] of decrees.entries()) executor.apply(index + 1, decree)
-  for (const { decree, asked, answer } of told) {
+  for (const { decree, asked, answer } of told.toSorted((a, b) => a.decree - b.decree)) {
     const [was, due] = [resultOf(answer), expected.get(decree)]
     if (was !== due)
       return verdict.wrong(`decree ${decree}, ${JSON.stringify(asked)}: ${was}; by the limits of prefixes: ${due}`)

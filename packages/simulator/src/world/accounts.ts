@@ -1,10 +1,11 @@
 import type { AccountAccess, CallOptions } from '@paxon/citizen'
-import { leaseBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
-import { AccountChecker, type UsedAccess } from '../checkers/accounts.js'
+import { DISOWNING_LEVEL, endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
+import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.js'
 import type { Plan } from '../faults/plan.js'
 import { planOfPrograms } from '../programs/plan.js'
 import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
+import { readJson } from './law.js'
 import { attempt, type ProgramPlan, SimulatedProgram, steady } from './programs.js'
 
 /** One seed in six has an extra run, in which accounts are added, narrowed, rotated and removed under faults. */
@@ -24,7 +25,9 @@ const LAST_CALL_MS = 30_000
 const LEASE_TTL_MS = 5_000
 /** Beyond this many clients, the oldest is closed. */
 const CLIENTS_MAX = 6
-const CALLS = ['put', 'put', 'linearizable', 'decree', 'local', 'renew', 'history'] as const
+/** A client tries to end one of this many newest leases, since older ones have expired. */
+const LEASES_TRIED = 6
+const CALLS = ['put', 'put', 'linearizable', 'decree', 'local', 'renew', 'history', 'attach', 'end'] as const
 
 /** The administrator's record of one account. */
 interface Team {
@@ -34,15 +37,27 @@ interface Team {
   to: number
   /** The secrets that were handed out, the oldest first. */
   readonly secrets: string[]
+  /** The leases that its clients may try to end, also those of earlier accounts with its name. */
+  readonly leases: TeamLease[]
 }
 
 const prefixOf = ({ name }: Team, number: number): string => `${name}/${number}/`
+
+/** A run may begin at a lower feature level, at which leases still belong to the name of an account. */
+const hasDisowningLevel = (hosts: readonly PriestHost[]): boolean =>
+  hosts.some(({ status }) => (status?.level ?? 0) >= DISOWNING_LEVEL)
 
 /** Changes accounts, and gives each secret to clients that keep using it even after it is revoked. */
 export class Administrator extends SimulatedProgram<ProgramPlan> {
   private readonly hosts: readonly PriestHost[]
   private readonly checker: AccountChecker
-  private readonly teams: readonly Team[] = ['billing', 'shop'].map((name) => ({ name, from: 1, to: 2, secrets: [] }))
+  private readonly teams: readonly Team[] = ['billing', 'shop'].map((name) => ({
+    name,
+    from: 1,
+    to: 2,
+    secrets: [],
+    leases: [],
+  }))
   private readonly clients: TeamClient[] = []
   /** The secret and prefix with which each key was put. */
   private readonly puts = new Map<string, UsedAccess>()
@@ -68,7 +83,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
   async conclude(): Promise<void> {
     const { citizen, checker, world } = this
     const options = { deadlineMs: LAST_CALL_MS }
-    const team: Team = { name: 'last', from: 1, to: 1, secrets: [] }
+    const team: Team = { name: 'last', from: 1, to: 1, secrets: [], leases: [] }
     const { secret } = await citizen.accounts.add(team.name, { write: [prefixOf(team, 1)] }, options)
     const writes = this.hosts.map((host) =>
       this.newClient(team, 'last', secret, [host]).put(prefixOf(team, 1), options),
@@ -111,7 +126,9 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
     const options = { deadlineMs: CALL_MS }
     const { name, secrets } = team
     if (step === 'remove') {
+      const disowns = hasDisowningLevel(this.hosts)
       const { decree } = await accounts.remove(name, options)
+      if (disowns) this.checker.removed(name, decree)
       return this.ended(secrets, decree)
     }
     if (step === 'rotate') {
@@ -132,7 +149,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
   }
 
   private ended(secretsOrPrefixes: readonly string[], decree: number): number {
-    for (const each of secretsOrPrefixes) this.checker.ended(each, decree)
+    for (const each of secretsOrPrefixes) this.checker.ended(each, decree, this.world.scheduler.now)
     return decree
   }
 
@@ -148,7 +165,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
 
   private newClient(team: Team, name: string, secret: string, at: readonly PriestHost[]): TeamClient {
     const host = `team${++this.count}`
-    const site = { team, name, checker: this.checker, puts: this.puts }
+    const site = { team, name, checker: this.checker, puts: this.puts, at }
     const urls = at.map(({ url }) => url)
     const client = new TeamClient(this.world, { ...steady(host), site }, urls, this.chance.split(host), secret)
     this.clients.push(client)
@@ -166,6 +183,8 @@ interface ClientSite {
   readonly name: string
   readonly checker: AccountChecker
   readonly puts: Map<string, UsedAccess>
+  /** The priests whose addresses the client has. */
+  readonly at: readonly PriestHost[]
 }
 
 /** A program with the secret of an account. It also tries a prefix that the account has lost. */
@@ -193,6 +212,8 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
     if (kind === 'put') void this.put(prefix, options)
     else if (kind === 'history') void attempt(this.history(prefix, options))
     else if (kind === 'renew') void attempt(this.renew(options))
+    else if (kind === 'attach') void attempt(this.attach(prefix, options))
+    else if (kind === 'end') void attempt(this.endLease(options))
     else {
       const read = this.citizen.get(`${prefix}news`, { ...options, level: kind })
       void attempt(this.judged(`a read of ${prefix} at level ${kind}`, prefix, read, kind !== 'local'))
@@ -203,6 +224,12 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
     const token = `${this.plan.name}-${++this.calls}`
     this.plan.site.puts.set(prefix + token, { secret: this.plan.site.name, prefix })
     return attempt(this.judged(`a put of ${prefix}${token}`, prefix, this.citizen.put(prefix + token, token, options)))
+  }
+
+  /** When the client's only priest got a new disk; null if it has none, or if the client has several priests. */
+  private get wipedAt(): number | null {
+    const [only, ...others] = this.plan.site.at
+    return others.length === 0 ? (only?.wipedAt ?? null) : null
   }
 
   private callOn(): void {
@@ -219,6 +246,27 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
     const { answer } = await this.judged('a lease', '', this.citizen.propose(leaseBody(LEASE_TTL_MS), options))
     const granted = readLeaseAnswer(answer)
     if ('lease' in granted) this.lease = granted.lease
+  }
+
+  /** Makes a lease that nobody renews, and usually attaches a key to it. */
+  private async attach(prefix: string, options: CallOptions): Promise<void> {
+    const { team } = this.plan.site
+    const granted = readLeaseAnswer((await this.citizen.propose(leaseBody(LEASE_TTL_MS), options)).answer)
+    if (!('lease' in granted)) return
+    const lease: TeamLease = { account: team.name, id: granted.lease }
+    team.leases.push(lease)
+    if (this.chance.happens(0.4)) return
+    const token = `${this.plan.name}-${++this.calls}`
+    const { answer } = await this.citizen.propose(putBody(prefix + token, token, lease.id), options)
+    if ('version' in readJson<object>(answer)) lease.prefix = prefix
+  }
+
+  private async endLease(options: CallOptions): Promise<void> {
+    const { team, checker, at } = this.plan.site
+    if (team.leases.length === 0 || !hasDisowningLevel(at)) return
+    const lease = this.chance.pick(team.leases.slice(-LEASES_TRIED))
+    const { answer, decree } = await this.citizen.propose(endBody(lease.id), options)
+    if (readJson<{ ended?: boolean }>(answer).ended) checker.leaseEnded(lease, decree)
   }
 
   private async watch(prefix: string): Promise<void> {
@@ -247,11 +295,14 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
     const { checker, name: secret } = this.plan.site
     const { trace, scheduler, reached } = this.world
     const beganLater = needsMajority && checker.hasEnded({ secret, prefix })
+    const wipedAt = this.wipedAt
     if (beganLater) reached.add('an account is used after its access has ended')
     const result = await call
+    // A priest that got its disk after the revocation must not admit the access while it replays older decrees.
+    const isAtNewDisk = wipedAt !== null && wipedAt === this.wipedAt && checker.hasEnded({ secret, prefix }, wipedAt)
     trace.add(result.decree)
     trace.log(scheduler.now, this.plan.name, `${what} with ${secret} → ${result.decree}`)
-    checker.used({ secret, prefix }, what, result.decree, beganLater)
+    checker.used({ secret, prefix }, what, result.decree, beganLater || isAtNewDisk)
     return result
   }
 }

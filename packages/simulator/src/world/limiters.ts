@@ -1,8 +1,9 @@
+import { LEASE_TTL_MS_MIN, leaseBody, readLeaseAnswer } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Asked, LIMITED, type Step, type Told } from '../checkers/prefix-limits.js'
 import type { WriterPlan } from '../faults/plan.js'
 import { bodyOf } from './law.js'
-import { SimulatedProgram } from './programs.js'
+import { attempt, SimulatedProgram } from './programs.js'
 
 /**
  * The prefixes that get size limits. Some are nested, to catch a lookup that tries only the nearest prefix in sort
@@ -12,12 +13,16 @@ const PREFIXES = ['', 'a', 'a/', 'ab/', 'b/'].map((end) => LIMITED + end)
 /** The range of size limits. The smallest has no room for one key, and the largest for about ten. */
 const LIMIT_BYTES = [150, 3_000] as const
 const DEADLINE_MS = 2_000
+/** No longer than any holder's, since the end of a run waits only for the holders' leases to expire. */
+const LEASE_TTL_MS = LEASE_TTL_MS_MIN
 
-/** A program that sets and removes size limits on prefixes, and writes keys until they are full. */
+/** A program that sets and removes size limits on prefixes, and writes keys and takes locks until they are full. */
 export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
   /** The replies received, for `checkPrefixLimits`. */
   readonly told: Told[] = []
   private values = 0
+  /** The lease of its locks. It is not renewed, but replaced now and then. */
+  private lease: number | null = null
 
   override begin(): void {
     this.askLater()
@@ -32,7 +37,7 @@ export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
   private askLater(): void {
     this.process.clock.after(this.chance.waitMs(this.plan.thinkMs), () => {
       if (this.isFinished) return
-      void this.ask(this.draw())
+      void (this.chance.happens(this.lease === null ? 0.2 : 0.03) ? this.beginLease() : this.ask(this.draw()))
       this.askLater()
     })
   }
@@ -52,8 +57,19 @@ export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
     }
   }
 
+  private async beginLease(): Promise<void> {
+    const result = await attempt(this.citizen.propose(leaseBody(LEASE_TTL_MS), { deadlineMs: DEADLINE_MS }))
+    const granted = result && readLeaseAnswer(result.answer)
+    if (granted && 'lease' in granted) this.lease = granted.lease
+  }
+
   private draw(): Asked {
-    const { chance } = this
+    const { chance, lease } = this
+    if (lease !== null && chance.happens(0.25)) {
+      const lock = this.key()
+      if (chance.happens(0.5)) return { op: 'unlock', lock, lease }
+      return { op: 'lock', lock, lease, permits: 1, value: this.value(), wait: false }
+    }
     if (chance.happens(0.2)) {
       const bytes = chance.happens(0.2) ? null : chance.integer(...LIMIT_BYTES)
       return { op: 'limitPrefix', prefix: chance.pick(PREFIXES), bytes }

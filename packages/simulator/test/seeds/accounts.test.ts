@@ -1,4 +1,4 @@
-import { Accounts } from '@paxon/law'
+import { Accounts, KeyValueLaw } from '@paxon/law'
 import { AccountCatchUp } from '../../../priest/src/rights/account-catch-up.js'
 import { AccountLimits } from '../../../priest/src/rights/account-limits.js'
 import { simulateAccounts } from '../../src/run.js'
@@ -13,8 +13,12 @@ const trustOwnCopy = () => {
   jest.spyOn(AccountLimits.prototype, 'charge').mockReturnValue(null)
 }
 const refuseAtOnce = () => jest.spyOn(AccountCatchUp.prototype, 'catchUp').mockImplementation((done) => done(true))
+const keepOwner = () => jest.spyOn(KeyValueLaw.prototype, 'disown').mockReturnValue()
+const releaseAnywhere = () => jest.spyOn(KeyValueLaw.prototype, 'releasesBeyond').mockReturnValue(false)
 
 test.each([
+  ['let a new account inherit leases', keepOwner, 'has inherited'],
+  ['end a lease in a lost prefix', releaseAnywhere, 'in the lost prefix'],
   ['trust only their own copy of the accounts', trustOwnCopy, 'that access had ended'],
   ['refuse a new secret without catching up', refuseAtOnce, 'the URL of a new account does not work'],
 ])('priests that %s are found', async (_, plant, complaint) => {

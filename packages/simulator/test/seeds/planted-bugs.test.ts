@@ -179,6 +179,11 @@ describe('a planted bug is found:', () => {
     expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
   })
 
+  it('a lock may exceed the limit of a prefix', async () => {
+    jest.spyOn(PrefixLimits.prototype, 'refusalForLock').mockReturnValue(null)
+    expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
+  })
+
   it('a prefix does not get back the memory of its keys', async () => {
     const { count } = PrefixLimits.prototype
     jest.spyOn(PrefixLimits.prototype, 'count').mockImplementation(function (this: PrefixLimits, key, moreBytes) {
