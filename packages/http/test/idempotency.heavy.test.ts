@@ -97,8 +97,9 @@ test('concurrent attempts count once, and a replay is no change in the history o
     for await (const { value } of citizen.history({ key: 'n' })) found.push(value)
     for await (const event of events) {
       if ('changes' in event) found.push(...event.changes.map(({ value }) => value))
-      if (event.decree >= version) return found
+      if (event.decree >= version) break
     }
+    return found
   }
   expect(await done(changes())).toEqual(['1', 'last', '1', 'last'])
 })
