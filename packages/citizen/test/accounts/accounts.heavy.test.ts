@@ -144,24 +144,26 @@ describe('access', () => {
   test('a priest that refills a new disk admits no revoked secret, and a valid one afterwards', async () => {
     await found()
     const [old, valid] = [await add(), await add({ write: ['shop/'] }, 'shop')]
-    for (let count = 0; count < 10; count++) await done(admin.put('filler', 'x'.repeat(200_000)))
-    await done(admin.accounts.remove('billing'))
+    for (let count = 0; count < 40; count++) await done(admin.put('filler', 'x'.repeat(200_000)))
+    const removed = await done(admin.accounts.remove('billing'))
     const { follower } = island
     follower.kill()
     follower.wipe()
-    island.bytesPerMs = (_, to) => (to === follower.name ? 2_500 : Number.POSITIVE_INFINITY)
+    island.bytesPerMs = (...ends) =>
+      ends.every((end) => island.names.some((name) => name === end)) ? 12_500 : Number.POSITIVE_INFINITY
     await island.pass(10)
     await done(follower.start({ secret: SECRET }))
     const local = { level: 'local', deadlineMs: 100 } as const
     let triesInReplay = 0
     while (follower.status.state !== 'legislator') {
-      if (follower.status.applied > 3) triesInReplay += 1
+      const { applied } = follower.status
+      if (applied >= old.decree && applied < removed.decree) triesInReplay += 1
       const stranger = clientOf(old, follower)
-      await failed(stranger.get('billing/a', local))
+      expect(await failed(stranger.get('billing/a', local))).toMatchObject({ outcome: 'none' })
       stranger.close()
       await island.pass(20)
     }
-    expect(triesInReplay).toBeGreaterThan(1)
+    expect(triesInReplay).toBeGreaterThan(0)
     expect(await done(clientOf(valid, follower).get('shop/a', local))).toMatchObject({ value: null })
   })
 
