@@ -1,7 +1,6 @@
-import { NO_RETRY } from '@paxon/citizen'
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
-import { DoorFull } from './error-statuses.js'
+import { DoorFull, HUNG_UP } from './error-statuses.js'
 import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
 /** The state of one HTTP connection. */
@@ -131,7 +130,7 @@ export class Callers {
     caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
-    caller.closing.abort(NO_RETRY)
+    caller.closing.abort(HUNG_UP)
     caller.record?.leave()
   }
 }

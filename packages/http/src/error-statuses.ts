@@ -1,3 +1,4 @@
+import { Withdrawal } from '@paxon/citizen'
 import { type ErrorCode, type Outcome, ParliamentError } from '@paxon/wire'
 
 /** The statuses of errors, with what each means. */
@@ -68,6 +69,9 @@ export class DoorFull extends ParliamentError {
   }
 }
 
+/** The abort reason for the write of a caller that has closed its connection. */
+export const HUNG_UP = new Withdrawal('ABORTED', 'The caller has hung up.', 'none')
+
 /**
  * Returns an error's response headers, as alternating names and values.
  * @param aheadMs how long the account's queued writes will take at its rate limit
@@ -75,7 +79,7 @@ export class DoorFull extends ParliamentError {
 export function headersOf(error: ParliamentError, aheadMs: () => number): readonly string[] {
   if (error instanceof HttpError) return error.headers
   if (error.reason !== 'account-limit' || statusOf(error) !== 503) return []
-  return ['retry-after', String(Math.max(1, Math.ceil(aheadMs() / 1_000)))]
+  return ['retry-after', String(Math.max(1, Math.ceil(Math.max(aheadMs(), error.retryAfterMs ?? 0) / 1_000)))]
 }
 
 /**

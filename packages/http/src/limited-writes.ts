@@ -1,7 +1,9 @@
-import { type Citizen, NO_RETRY } from '@paxon/citizen'
+import { type Citizen, Withdrawal } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
+import { HUNG_UP } from './error-statuses.js'
 import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
+import { waitedTooLong, waitForTurn } from './turns.js'
 
 type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
@@ -29,7 +31,8 @@ export interface Writer {
   readonly bytes: number
   readonly deadlineAt: number
   readonly isGone: () => boolean
-  /** Aborts the request's other waits. */
+  /** Returns the signal of the request's waits, which `stop` aborts. Called only if the write has to wait. */
+  readonly signal: () => AbortSignal
   readonly stop: (why: ParliamentError) => void
 }
 
@@ -37,7 +40,6 @@ export interface Writer {
 export class AccountWrite {
   readonly writer: Writer
   readonly account: string
-  private readonly limit: AccountLimit
   /**
    * The rate limit error that has delayed this write, or null. It may be the error of an earlier write of the same
    * account.
@@ -54,9 +56,8 @@ export class AccountWrite {
   private textBytes: number | null = null
   private readonly withdrawal = new AbortController()
 
-  constructor(writer: Writer, { name, limit }: AccountWrites) {
+  constructor(writer: Writer, { name }: AccountWrites) {
     this.account = name
-    this.limit = limit
     this.writer = writer
     this.deadlineAt = writer.deadlineAt
     this.isRelease = writer.call.kind === 'release'
@@ -75,22 +76,28 @@ export class AccountWrite {
   /** Stops the retries of a write whose caller has gone. */
   abandon(): void {
     this.isWithdrawn = true
-    this.withdrawal.abort(NO_RETRY)
+    this.withdrawal.abort(HUNG_UP)
   }
 
-  withdraw(refusal: ParliamentError): void {
+  /** Ends a write that the rate limit has delayed. */
+  withdraw(cause: ParliamentError): void {
     if (this.isWithdrawn) return
     this.isWithdrawn = true
-    const why = this.limit.withdrawal(refusal, this.writer.isGone())
+    const message = `Too many writes wait already, since ${cause.message}. Nothing was decreed.`
+    const why = new Withdrawal('OVERLOADED', message, 'none', { cause })
     this.withdrawal.abort(why)
     if (!this.isRelease) this.writer.stop(why)
   }
 }
 
-/** The pending writes of one account, made since it last changed. They share a `Citizen`, and therefore one queue. */
+/**
+ * The pending writes of one account, made since it last changed. They share a `Citizen`, which sends its writes in
+ * order. While the account is rate-limited, that citizen gets only a few at a time, and the others wait here, where
+ * their order can follow what their callers do.
+ */
 export class AccountWrites {
   readonly name: string
-  readonly limit: AccountLimit
+  private readonly limit: AccountLimit
   private readonly limited: LimitedWrites
   /** The writes that the rate limit has not delayed. */
   private readonly unhindered = new Set<AccountWrite>()
@@ -102,6 +109,18 @@ export class AccountWrites {
    */
   private callersLeaveUntil = Number.NEGATIVE_INFINITY
   private readonly bearer: Bearer
+  /** Callbacks that each hand a waiting write to the citizen, oldest first. */
+  private readonly waiting = new Set<() => void>()
+  /** How many writes the citizen has. */
+  private sending = 0
+  /** How many it may have while the account is rate-limited: one after a refusal, and one more for each answer since. */
+  private window = 1
+  /**
+   * How many turns go to the newest write. Each was left by the oldest, when its caller hung up. The callers of the
+   * next oldest are probably about to do the same, so strict order would serve only writes that nobody waits for.
+   */
+  private freeTurns = 0
+  private lastRefusal: ParliamentError | null = null
 
   constructor(name: string, bearer: Bearer, limit: AccountLimit, limited: LimitedWrites) {
     this.bearer = bearer
@@ -109,8 +128,15 @@ export class AccountWrites {
     this.limited = limited
     this.limit = limit
     limit.onRefused = (refusal) => {
+      this.lastRefusal = refusal
+      this.window = 1
       for (const write of this.unhindered) this.hold(write, refusal)
     }
+  }
+
+  /** The latest refusal while writes wait for the rate limit, here or in the citizen; otherwise null. */
+  private get refusal(): ParliamentError | null {
+    return this.limit.refusal ?? (this.waiting.size > 0 ? this.lastRefusal : null)
   }
 
   /**
@@ -118,7 +144,7 @@ export class AccountWrites {
    * full or too slow for the deadline
    */
   async run<T>(write: AccountWrite, work: () => Promise<T>): Promise<T> {
-    const { refusal } = this.limit
+    const { refusal } = this
     if (refusal === null) this.unhindered.add(write)
     else this.hold(write, refusal)
     try {
@@ -132,11 +158,54 @@ export class AccountWrites {
     }
   }
 
+  /**
+   * Runs the part of a write that calls the citizen, when its turn has come. Releases and reads need no turn.
+   * @param work gets the remaining deadline in ms if the write has waited
+   */
+  async inTurn<T>(write: AccountWrite, work: (leftMs: number | null) => Promise<T>): Promise<T> {
+    if (write.isRelease || write.writer.call.kind === 'read') return work(null)
+    const { refusal } = this
+    const begin = () => {
+      this.sending += 1
+    }
+    let leftMs: number | null = null
+    if (refusal === null || (this.waiting.size === 0 && this.sending < this.window)) begin()
+    else {
+      const [signal, { deadlineAt }] = [write.writer.signal(), write]
+      const tooLate = () => waitedTooLong(this.lastRefusal ?? refusal)
+      leftMs = await waitForTurn(this.limited.clock, this.waiting, { signal, deadlineAt, begin, tooLate })
+    }
+    try {
+      const result = await work(leftMs)
+      this.window += 1
+      return result
+    } finally {
+      this.sending -= 1
+      this.giveTurns()
+    }
+  }
+
+  private giveTurns(): void {
+    while (this.waiting.size > 0 && this.sending < this.window) {
+      const [next] = this.freeTurns > 0 ? [...this.waiting].slice(-1) : this.waiting
+      this.freeTurns = Math.max(0, this.freeTurns - 1)
+      next?.()
+    }
+    this.freeTurns = Math.min(this.freeTurns, this.waiting.size)
+  }
+
   callerGone(write: AccountWrite): void {
     if (write.isRelease) return
     if (write.heldBy === null) return write.abandon()
     if (this.line.has(write)) this.callersLeaveUntil = Math.max(this.callersLeaveUntil, write.deadlineAt)
+    // Only the oldest write passes its turn on. Otherwise new writes could overtake a patient caller for ever.
+    if (write === this.oldest) this.freeTurns += 1
     write.withdraw(write.heldBy)
+  }
+
+  private get oldest(): AccountWrite | undefined {
+    for (const write of this.line) if (!write.isWithdrawn) return write
+    return undefined
   }
 
   /**

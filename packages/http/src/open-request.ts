@@ -1,6 +1,6 @@
 import { jsonLine } from '@paxon/law'
 import type { Clock, HttpExchange } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
+import { isAccountLimit, ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
 import { DoorFull, errorJson, HttpError, headersOf, statusOf } from './error-statuses.js'
 import { type KeyedRequest, REPLAYED_HEADER } from './idempotency.js'
@@ -93,7 +93,7 @@ export class OpenRequest {
     const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
     const deadlineAt = this.context.clock.now() + (call.deadlineMs ?? this.context.deadlineMs)
     const write = new AccountWrite(
-      { call, program: this.program, bytes: this.bodyBytes, deadlineAt, isGone, stop },
+      { call, program: this.program, bytes: this.bodyBytes, deadlineAt, isGone, stop, signal: () => this.signal },
       this.writes,
     )
     write.awaitsShare = call.kind === 'write' && this.callBytes > LARGE_BYTES
@@ -103,7 +103,7 @@ export class OpenRequest {
 
   /**
    * Runs `work`, which makes a call and writes its response. A large call first waits while its client program has too
-   * many bytes in flight (see `Shares`).
+   * many bytes in flight (see `Shares`). A write then waits for its account's rate limit.
    * @param work gets `options` with the remaining deadline
    */
   inTurn<Options extends object | undefined, T>(
@@ -112,7 +112,7 @@ export class OpenRequest {
     work: (options: Options) => Promise<T>,
   ): Promise<T> {
     const bytes = kind === 'page' ? kind : this.callBytes
-    if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
+    if (bytes !== 'page' && bytes <= LARGE_BYTES) return this.inLine(options, work)
     const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
     const { write } = this
     // An account's writes may wait for its rate limit, so they get a separate quota from its reads.
@@ -122,9 +122,19 @@ export class OpenRequest {
       { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
       (leftMs) => {
         if (write !== null) write.awaitsShare = false
-        return work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs })
+        return this.inLine(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs }, work)
       },
     )
+  }
+
+  /**
+   * Runs `work` when it is the turn of this request's write, which is at once unless the account is rate-limited.
+   * @param work gets `options` with the remaining deadline
+   */
+  inLine<Options extends object | undefined, T>(options: Options, work: (options: Options) => Promise<T>): Promise<T> {
+    const { write, writes } = this
+    if (write === null || writes === null) return work(options)
+    return writes.inTurn(write, (deadlineMs) => work(deadlineMs === null ? options : { ...options, deadlineMs }))
   }
 
   /** Aborts when the caller disconnects or the priest shuts down. Created lazily, since few requests wait long. */
@@ -212,7 +222,7 @@ export class OpenRequest {
   refuse(given: ParliamentError): void {
     const error: ParliamentError =
       given.code === 'ABORTED' && given.outcome === 'none' ? (this.stopping?.signal.reason ?? given) : given
-    if (!this.isGone) this.caller.record?.refused(error.code, causeOf(error).message)
+    if (!this.isGone) this.caller.record?.refused(error.code, isAccountLimit(error))
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     const aheadMs = () => (this.write && this.writes?.aheadMs(this.write)) ?? 0
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error, aheadMs))
@@ -344,13 +354,6 @@ export class OpenRequest {
     })
   }
 }
-
-/**
- * Returns the original error inside a wrapped rate limit error. The priest's statistics recognize a limit only by that
- * original message.
- */
-const causeOf = (error: ParliamentError): Error =>
-  error.reason === 'account-limit' && error.cause instanceof ParliamentError ? causeOf(error.cause) : error
 
 const lineOf = (value: object): string => `${jsonLine(value)}\n`
 

@@ -288,7 +288,9 @@ const OF_LOCKS: readonly Route[] = [
     (citizen, { name, ...options }, request) => {
       const { signal, caller, once } = request
       const handed = Citizen.handed(citizen, (write) =>
-        request.asWrite({ kind: 'lock', deadlineMs: options.deadlineMs }, write),
+        request.asWrite({ kind: 'lock', deadlineMs: options.deadlineMs }, (signal) =>
+          request.inLine({ signal }, write),
+        ),
       )
       return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease), once)
     },

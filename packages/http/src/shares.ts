@@ -1,7 +1,8 @@
 import type { HttpHost } from '@paxon/priest'
-import { ParliamentError } from '@paxon/wire'
+import type { ParliamentError } from '@paxon/wire'
 import { DoorFull } from './error-statuses.js'
 import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.js'
+import { waitedTooLong, waitForTurn } from './turns.js'
 
 /** A potentially large call made for a request. */
 export interface LargeStep {
@@ -28,10 +29,6 @@ interface Share {
   readonly waiting: Set<() => void>
 }
 
-/**
- * A waiting step is rejected once its remaining time drops to this many ms, or to half its deadline if that is less.
- */
-const ATTEMPT_MS = 1_000
 /**
  * A list page is charged this multiple of its size. Each entry is parsed and serialized on the priest's thread, so
  * several large pages in flight would slow every event loop iteration that other requests need.
@@ -104,31 +101,15 @@ export class Shares {
   private turnOf(step: LargeStep, { waiting }: Share, begin: () => void): Promise<number> {
     const { clock } = this.host
     const { deadlineMs = this.limits.turnMs } = step
-    const [signal, deadlineAt] = [step.signal(), clock.now() + deadlineMs]
-    signal.throwIfAborted()
-    return new Promise((resolve, reject) => {
-      const end = (error?: unknown) => {
-        waiting.delete(next)
-        cancelTimer()
-        signal.removeEventListener('abort', aborted)
-        if (error !== undefined) return reject(error)
-        begin()
-        resolve(Math.max(1, Math.ceil(deadlineAt - clock.now())))
-      }
-      const [next, aborted] = [() => end(), () => end(signal.reason)]
-      const cancelTimer = clock.after(deadlineMs - Math.min(ATTEMPT_MS, deadlineMs / 2), () => end(tooLate(step)))
-      signal.addEventListener('abort', aborted)
-      waiting.add(next)
-    })
+    const deadlineAt = clock.now() + deadlineMs
+    return waitForTurn(clock, waiting, { signal: step.signal(), deadlineAt, begin, tooLate: () => tooLate(step) })
   }
 }
 
 function tooLate({ heldBy }: LargeStep): ParliamentError {
   const cause = heldBy?.()
-  if (!cause)
-    return new DoorFull(
-      'This request has waited too long behind other large requests from the same address and user agent: send fewer at once.',
-    )
-  const message = `This write has waited too long behind others, since ${cause.message}. Nothing was decreed.`
-  return new ParliamentError('OVERLOADED', message, 'none', { cause })
+  if (cause) return waitedTooLong(cause)
+  return new DoorFull(
+    'This request has waited too long behind other large requests from the same address and user agent: send fewer at once.',
+  )
 }

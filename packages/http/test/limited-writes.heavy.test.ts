@@ -97,12 +97,12 @@ describe('a write that cannot get its turn before its deadline', () => {
     await start()
     const reports = await inDebt()
     await admin.accounts.set('reports', { rate: 1 })
-    const ahead = await waiting(many(12, () => reports.put('1', PATIENT)))
+    const ahead = await waiting(many(70, () => reports.put('1', PATIENT)))
     const answer = await soon('the refusal', reports.post('increment', { key: 'reports/n' }), 3_000)
     expect(answer).toMatchObject(LIMITED)
-    expect(answer.headers.get('retry-after')).toBe('12')
+    expect(answer.headers.get('retry-after')).toBe('70')
     const spared = await waiting([
-      reports.put('1', { deadlineMs: 20_000 }),
+      reports.put('1', { deadlineMs: 80_000 }),
       reports.post('lock', { name: 'reports/lock' }),
       reports.post('lease', {}),
       reports.post('get', { key: 'reports/n', level: 'decree' }),
@@ -280,7 +280,9 @@ describe('limited writes', () => {
     await start()
     const reports = await inDebt()
     const alone = await reports.put('1', { deadlineMs: 300 })
-    expect([alone.json.error.reason, alone.headers.get('retry-after')]).toEqual(['account-limit', '1'])
+    expect(alone).toMatchObject(LIMITED)
+    // The debt takes a minute to pay.
+    expect(Number(alone.headers.get('retry-after'))).toBeGreaterThan(45)
     const ahead = await waiting(many(2, () => reports.put('x'.repeat(900_000), PATIENT)))
     for (const value of ['1', 'x'.repeat(10_000)]) {
       const answer = await reports.put(value, { deadlineMs: 300 })

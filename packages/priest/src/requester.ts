@@ -1,4 +1,4 @@
-import type { CitizenReply, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, definedOf, type ParliamentError } from '@paxon/wire'
 
 /**
  * The sender of a request: a citizen connected to this priest, or another priest that forwards its citizens' requests.
@@ -17,10 +17,7 @@ export interface Requester {
   readonly record?: { passed(bytes: number): void }
 }
 
-export const errorReply = (id: number, { code, message, outcome }: ParliamentError): CitizenReply => ({
-  type: 'error',
-  id,
-  code,
-  message,
-  outcome,
-})
+export const errorReply = (id: number, error: ParliamentError): CitizenReply => {
+  const { code, message, outcome, reason, retryAfterMs } = error
+  return { type: 'error', id, code, message, outcome, ...definedOf({ reason, retryAfterMs }) }
+}

@@ -104,24 +104,30 @@ export class ParliamentError extends Error {
    * add more. It is not enumerable, so it does not affect how errors compare or print.
    */
   declare readonly reason?: ErrorReason
+  /**
+   * With the reason `account-limit`: for how many ms the limit was used up when it last refused a write. It is not
+   * enumerable.
+   */
+  declare readonly retryAfterMs?: number
 
   /**
    * @param outcome defaults to the usual outcome of `code`
-   * @param options without a `reason`, the error inherits that of a `cause` with the same code
+   * @param options without a `reason` or `retryAfterMs`, the error inherits that of a `cause` with the same code
    */
   constructor(
     code: ErrorCode,
     message: string,
     outcome: Outcome = ERROR_CODES[code],
-    options?: { cause?: unknown; reason?: ErrorReason | undefined },
+    options?: { cause?: unknown; reason?: ErrorReason | undefined; retryAfterMs?: number | undefined },
   ) {
     super(message, options)
     this.code = code
     this.outcome = outcome
-    const cause = options?.cause
-    const value =
-      options?.reason ?? (cause instanceof ParliamentError && cause.code === code ? cause.reason : undefined)
-    if (value !== undefined) Object.defineProperty(this, 'reason', { value, writable: true, configurable: true })
+    const cause = options?.cause instanceof ParliamentError && options.cause.code === code ? options.cause : undefined
+    for (const fact of ['reason', 'retryAfterMs'] as const) {
+      const value = options?.[fact] ?? cause?.[fact]
+      if (value !== undefined) Object.defineProperty(this, fact, { value, writable: true, configurable: true })
+    }
   }
 }
 

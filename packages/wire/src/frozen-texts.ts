@@ -1,4 +1,4 @@
-import { type ErrorCode, type ErrorReason, type Outcome, ParliamentError } from './error-codes.js'
+import { ERROR_REASONS, type ErrorCode, type ErrorReason, type Outcome, ParliamentError } from './error-codes.js'
 
 // Programs learn some facts only by matching English error text. There is no field for these facts in messages, and
 // adding one to the law's answers would change their checksums. Released programs match these strings, so their wording
@@ -12,7 +12,7 @@ export const OPENING_LEDGER = 'is still opening its ledger'
 /** The HTTP status text for a request without TLS. */
 export const REQUIRES_TLS = 'this port requires TLS, so write wss:// or https:// in the address'
 /**
- * The OVERLOADED message for a write beyond its account's rate limit.
+ * The OVERLOADED message for a write beyond its account's rate limit. Clients and priests of 0.14.0 match it.
  *
  * @param limit such as `100 writes`
  */
@@ -58,22 +58,29 @@ export type FrozenText = keyof typeof FROZEN_TEXTS
 
 export const says = (name: FrozenText, text: string | null | undefined): boolean => FROZEN_TEXTS[name].test(text ?? '')
 
-/** Builds the `ParliamentError` for a priest's error reply. */
-export function errorOfPriest(code: ErrorCode, message: string, outcome: Outcome): ParliamentError {
-  return new ParliamentError(
-    code,
-    message,
-    outcome,
-    isAccountLimit({ code, message }) ? { reason: 'account-limit' } : {},
-  )
+/** The facts of a priest's error reply, or of a `ParliamentError`. */
+export interface ErrorFacts {
+  readonly code: ErrorCode
+  readonly message: string
+  readonly reason?: string | undefined
+  readonly retryAfterMs?: number | undefined
 }
 
-/**
- * Whether an OVERLOADED error is due to an account's rate limit rather than load. Released clients know no separate
- * code for it.
- */
-export const isAccountLimit = ({ code, message }: Pick<ParliamentError, 'code' | 'message'>): boolean =>
-  code === 'OVERLOADED' && says('account-limit', message)
+/** Builds the `ParliamentError` for a priest's error reply. */
+export function errorOfPriest(reply: ErrorFacts & { readonly outcome: Outcome }): ParliamentError {
+  const { code, message, outcome, retryAfterMs } = reply
+  return new ParliamentError(code, message, outcome, { reason: reasonOf(reply), retryAfterMs })
+}
+
+/** Whether an OVERLOADED error is due to an account's rate limit rather than load. */
+export const isAccountLimit = (error: ErrorFacts): boolean =>
+  error.code === 'OVERLOADED' && reasonOf(error) === 'account-limit'
+
+/** Returns the error's reason, if this release knows it. A reply through a priest of 0.14.0 has only its text. */
+function reasonOf({ code, message, reason }: ErrorFacts): ErrorReason | undefined {
+  if (reason !== undefined) return ERROR_REASONS.find((known) => known === reason)
+  return code === 'OVERLOADED' && says('account-limit', message) ? 'account-limit' : undefined
+}
 
 const REASONS_OF_LAW = ['store-full', 'prefix-full', 'lock-queue-full', 'not-a-counter'] as const
 

@@ -1,13 +1,12 @@
 import { UNACKED_ANSWERS_MAX } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
-import { Withdrawal } from '../errors.js'
 import type { Call } from './call.js'
 
 /** Lower bound on `window`, the number of writes allowed in flight. */
 const PACED_WRITES_MIN = 8
 
 /** The part of `LimitPace` that other modules and the HTTP API may use. */
-export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since' | 'withdrawal'>> & Pick<LimitPace, 'onRefused'>
+export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since'>> & Pick<LimitPace, 'onRefused'>
 
 /**
  * Slows a client's writes while its account's rate limit is refusing them. Without this, all waiting writes would be
@@ -23,11 +22,6 @@ export class LimitPace {
   onRefused: ((refusal: ParliamentError) => void) | null = null
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
-  /**
-   * How many writes may jump the queue. When the caller of the first write in line gives up, its turn goes to the
-   * newest write. The newest is chosen because the callers of older ones will probably give up soon too.
-   */
-  freeTurns = 0
   #latest: ParliamentError | null = null
   /** The clock time at which writes last stopped waiting for the limit. */
   #endedAt = Number.NEGATIVE_INFINITY
@@ -43,11 +37,6 @@ export class LimitPace {
   /** Returns the latest refusal, if writes have waited for the limit since `time`. */
   since(time: number): ParliamentError | null {
     return this.refusal ?? (this.#endedAt > time ? this.#latest : null)
-  }
-
-  /** Returns an abort reason that stops a write from being retried, but lets an attempt in flight get its answer. */
-  withdrawal(refusal: ParliamentError, hasCallerLeft = false): ParliamentError {
-    return new Withdrawal(refusal, hasCallerLeft)
   }
 
   refuse(call: Call, refusal: ParliamentError): void {
@@ -75,7 +64,6 @@ export class LimitPace {
     // UNACKED_ANSWERS_MAX have passed in a row. After that many, the rate limit is clearly not what delays them.
     if (this.refused.size > 0 || (othersWait && this.#passed < UNACKED_ANSWERS_MAX)) return
     this.refusal = null
-    this.freeTurns = 0
     this.#endedAt = now
   }
 }

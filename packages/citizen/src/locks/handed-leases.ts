@@ -26,10 +26,10 @@ export interface HandedLock extends HandedLease {
 }
 
 /**
- * A wrapper that the HTTP API puts around each write that it makes for a request. It may pass the write an abort
- * signal.
+ * A wrapper that the HTTP API puts around each write that it makes for a request. It may delay the write, and pass
+ * it an abort signal and the time that is left.
  */
-export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>) => Promise<T>
+export type Writing = <T>(write: (limits: CallOptions) => Promise<T>) => Promise<T>
 
 /**
  * Returns `calls` with each petition wrapped in `writing`. That lets the HTTP API tell whether a lock request is
@@ -39,7 +39,10 @@ export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   return withPetition(calls, (build, options = {}, read) =>
     isVital(options)
       ? calls.petition(build, options, read)
-      : writing((signal) => calls.petition(build, { ...options, signal: options.signal ?? signal }, read)),
+      : writing(({ signal, deadlineMs: leftMs = Number.POSITIVE_INFINITY }) => {
+          const deadlineMs = Math.min(leftMs, calls.deadlineMs(options.deadlineMs))
+          return calls.petition(build, { ...options, signal: options.signal ?? signal, deadlineMs }, read)
+        }),
   )
 }
 

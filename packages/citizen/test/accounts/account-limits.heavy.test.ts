@@ -1,4 +1,4 @@
-import { type AccountSettings, Citizen, type ParliamentError } from '@paxon/citizen'
+import { type AccountSettings, Citizen, type ParliamentError, Withdrawal } from '@paxon/citizen'
 import { endBody, putBody } from '@paxon/law'
 import { isAccountLimit } from '@paxon/wire'
 import { settled } from '../../../../testing/citizen/citizen.js'
@@ -73,6 +73,21 @@ describe('a release', () => {
   })
 })
 
+test("a follower relays the facts of the president's refusal, and the client makes no futile attempts", async () => {
+  await found()
+  const { secret, client } = await team('billing', { bandwidth: 1_000 })
+  const [billing, raw] = [client(), island.rawWith(secret)]
+  const session = await raw.session()
+  await done(billing.put('billing/large', 'x'.repeat(60_500)))
+  const facts = { code: 'OVERLOADED', reason: 'account-limit', retryAfterMs: expect.closeTo(59_500, -3) }
+  const asked = raw.ask({ type: 'petition', session, seq: 1, acked: 0, left: 1_000, body: putBody('billing/a', '') })
+  expect(await raw.reply(asked)).toMatchObject(facts)
+  const refusals = jest.fn()
+  Citizen.handed(billing).limit.onRefused = refusals
+  expect(await errorsOf([billing.put('billing/a', '', { deadlineMs: 900 })])).toMatchObject([facts])
+  expect(refusals).toHaveBeenCalledTimes(1)
+})
+
 describe('a write that the door for HTTP withdraws', () => {
   /** A write that the limit has refused, and that waits for its next try. */
   async function refusedWrite() {
@@ -82,48 +97,16 @@ describe('a write that the door for HTTP withdraws', () => {
     const [{ limit }, stop] = [Citizen.handed(billing), new AbortController()]
     const write = billing.increment('billing/n', { signal: stop.signal })
     await island.until(() => limit.refusal !== null)
-    return { write, withdraw: () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal)) }
+    return {
+      write,
+      withdraw: () => stop.abort(new Withdrawal('OVERLOADED', 'no room', 'none', { cause: limit.refusal })),
+    }
   }
 
   test('ends for certain if each try was refused', async () => {
     const { write, withdraw } = await refusedWrite()
     withdraw()
     expect(kindsOf(await errorsOf([write]))).toEqual(['OVERLOADED none account-limit'])
-  })
-
-  test('leaves its turn to a new one, so that few pass while their callers leave', async () => {
-    await found()
-    const visits = (await team('visits', { rate: 10 })).client()
-    const { limit } = Citizen.handed(visits)
-    island.delayMs = (from, to) => (from === island.follower.name && to === 'citizen' ? 40 : 0)
-    const counts = { heard: 0, unheard: 0 }
-    for (let i = 0; i < 300; i++) {
-      const stop = new AbortController()
-      const stay = island.clock.after(1_000, () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal, true)))
-      const passed = () => {
-        stay()
-        counts[stop.signal.aborted ? 'unheard' : 'heard'] += 1
-      }
-      visits.increment('visits/n', { signal: stop.signal }).then(passed, () => {})
-      await island.pass(50)
-    }
-    expect(counts.heard).toBeGreaterThan(130)
-    expect(counts.unheard).toBeLessThan(15)
-  })
-
-  test('gives no new one the turn of an older write whose caller still waits', async () => {
-    await found()
-    const visits = (await team('visits', { rate: 2 })).client()
-    const { limit } = Citizen.handed(visits)
-    const burst = many(14, () => visits.increment('visits/n'))
-    void Promise.allSettled(burst)
-    for (let i = 0; i < 100; i++) {
-      const stop = new AbortController()
-      island.clock.after(500, () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal, true)))
-      visits.increment('visits/other', { signal: stop.signal }).catch(() => {})
-      await island.pass(100)
-    }
-    expect(kindsOf(await errorsOf(burst))).toEqual([])
   })
 
   test('gets the answer to a try that is under way', async () => {

@@ -1,4 +1,4 @@
-import { accountLimitText, errorOfPriest, type ParliamentError, ROUND_TRIP_MS } from '@paxon/wire'
+import { ParliamentError, ROUND_TRIP_MS } from '@paxon/wire'
 import { World } from '../../../../testing/citizen/world.js'
 import { Call, OwnSession } from '../../src/calls/call.js'
 import { SendQueue } from '../../src/calls/send-queue.js'
@@ -6,7 +6,7 @@ import { LastSeen } from '../../src/connection/last-seen.js'
 import { PriestConnection } from '../../src/connection/priest-connection.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
 
-const LIMIT = errorOfPriest('OVERLOADED', accountLimitText('billing', '1 writes'), 'none')
+const LIMIT = new ParliamentError('OVERLOADED', 'billing is limited', 'none', { reason: 'account-limit' })
 const DEADLINE_MS = 10_000
 
 /** A queue with an open session. All its calls are made at the time 0. */
@@ -23,7 +23,6 @@ function sendQueue() {
   queue.session = session
   let lastId = 0
   return {
-    limit: queue.limit,
     add: (length: number, kind: 'writes' | 'releases', deadlineMs = DEADLINE_MS) =>
       Array.from({ length }, () => {
         const operation = { kind: 'petition', body: new Uint8Array(0), done: ignore } as const
@@ -67,7 +66,7 @@ describe('no number of the session is left open', () => {
     send(0)
     refuse(writes, LIMIT)
     const newest = writes.splice(-1)
-    refuse(newest, errorOfPriest('NO_PRESIDENT', 'nobody presides', 'none'))
+    refuse(newest, new ParliamentError('NO_PRESIDENT', 'nobody presides', 'none'))
     const releases = add(25, 'releases')
     expect(send(1)).toHaveLength(25)
     settle([...writes, ...releases])
@@ -86,17 +85,4 @@ test('a write in doubt gives no release its number, since it could pass again un
   add(30, 'releases')
   expect(send(1)).toHaveLength(25)
   expect(writes.filter(({ petitionId }) => petitionId === null).map(({ id }) => id)).toEqual([2])
-})
-
-test('the oldest write does not wait for one that has gone ahead and found the session full', () => {
-  const { add, send, refuse, limit } = sendQueue()
-  const oldest = add(1, 'writes')
-  send(0)
-  refuse(oldest, LIMIT, 20)
-  const newest = add(1, 'writes')
-  limit.freeTurns = 1
-  expect(send(1)).toMatchObject([{ id: 2 }])
-  // Only the answer to the oldest lets the law drop those that fill the session.
-  refuse(newest, errorOfPriest('SESSION_FULL', 'too many answers are kept', 'none'), 30)
-  expect(send(20)).toMatchObject([{ id: 1 }])
 })

@@ -1,6 +1,13 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { type Ballot, sameBallot } from '@paxon/synod'
-import { type CitizenRequest, ERROR_CODES, type ErrorCode, isAccountLimit, type ParliamentError } from '@paxon/wire'
+import {
+  type CitizenRequest,
+  ERROR_CODES,
+  type ErrorCode,
+  type ErrorFacts,
+  isAccountLimit,
+  type ParliamentError,
+} from '@paxon/wire'
 import { TeamCounts } from './team-counts.js'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
@@ -56,7 +63,7 @@ export class Counts {
     this.requests[kind] += 1
   }
 
-  sentError(error: Pick<ParliamentError, 'code' | 'message'>): void {
+  sentError(error: ErrorFacts): void {
     if (isAccountLimit(error)) this.limited += 1
     else this.refused[error.code] += 1
   }

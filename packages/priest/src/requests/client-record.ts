@@ -150,7 +150,7 @@ export class ClientRecord {
   replied(reply: CitizenReply, bytes: number): void {
     if (reply.type === 'status') return
     this.sent(bytes)
-    if (reply.type === 'error') this.refused(reply.code, reply.message)
+    if (reply.type === 'error') this.refused(reply.code, isAccountLimit(reply))
     else if (reply.type !== 'answer') return
     else if (isStoreRefusal(reply.body)) {
       this.refused('REFUSED_BY_LAW')
@@ -190,9 +190,10 @@ export class ClientRecord {
     this.counts.sentBytes += bytes
   }
 
-  refused(code: ErrorCode, message = ''): void {
+  /** @param isLimited whether the account's rate limit is the cause */
+  refused(code: ErrorCode, isLimited = false): void {
     this.counts.refusals += 1
-    if (isAccountLimit({ code, message })) this.counts.limited += 1
+    if (isLimited) this.counts.limited += 1
     else if (code === 'OVERLOADED') this.keeper.refusedForLoad()
   }
 

@@ -42,6 +42,11 @@ class Bucket {
     return this.left <= 0
   }
 
+  /** Returns in how many whole ms the bucket will admit a write, as of the last refill. */
+  emptyForMs(limit: number | null): number {
+    return limit === null || this.left > 0 ? 0 : Math.floor((-1_000 * this.left) / limit) + 1
+  }
+
   take(cost: number): void {
     this.left -= cost
   }
@@ -94,6 +99,11 @@ export class AccountLimits {
       return new ParliamentError(
         'OVERLOADED',
         accountLimitText(name, isTooOften ? `${rate} writes` : `${bandwidth} bytes`),
+        'none',
+        {
+          reason: 'account-limit',
+          retryAfterMs: Math.max(use.writes.emptyForMs(rate), use.bytes.emptyForMs(bandwidth)),
+        },
       )
     use.writes.take(1)
     use.bytes.take(message.body?.length ?? 0)

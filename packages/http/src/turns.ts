@@ -1,0 +1,46 @@
+import type { Clock } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+
+/**
+ * A waiting call is rejected once its remaining time drops to this many ms, or to half its time if that is less. An
+ * attempt that began later could time out with an unknown outcome.
+ */
+const ATTEMPT_MS = 1_000
+
+export interface Waiter {
+  readonly signal: AbortSignal
+  readonly deadlineAt: number
+  /** Called synchronously when the turn comes, so that the queue's owner can count it before it starts the next. */
+  readonly begin: () => void
+  readonly tooLate: () => ParliamentError
+}
+
+/**
+ * Waits in a queue of the HTTP API, and returns the remaining deadline in ms.
+ * @param waiting the queue, oldest first. Its owner gives a turn by calling an entry, which then removes itself.
+ */
+export function waitForTurn(clock: Clock, waiting: Set<() => void>, waiter: Waiter): Promise<number> {
+  const { signal, deadlineAt, begin, tooLate } = waiter
+  signal.throwIfAborted()
+  return new Promise((resolve, reject) => {
+    const end = (error?: unknown) => {
+      waiting.delete(next)
+      cancelTimer()
+      signal.removeEventListener('abort', aborted)
+      if (error !== undefined) return reject(error)
+      begin()
+      resolve(Math.max(1, Math.ceil(deadlineAt - clock.now())))
+    }
+    const [next, aborted] = [() => end(), () => end(signal.reason)]
+    const leftMs = deadlineAt - clock.now()
+    const cancelTimer = clock.after(leftMs - Math.min(ATTEMPT_MS, leftMs / 2), () => end(tooLate()))
+    signal.addEventListener('abort', aborted)
+    waiting.add(next)
+  })
+}
+
+/** @param cause the rate limit's refusal that has delayed the writes ahead */
+export function waitedTooLong(cause: ParliamentError): ParliamentError {
+  const message = `This write has waited too long behind others, since ${cause.message}. Nothing was decreed.`
+  return new ParliamentError('OVERLOADED', message, 'none', { cause })
+}

@@ -1,0 +1,80 @@
+import type { AccountSettings } from '@paxon/citizen'
+import { httpToken } from '@paxon/messenger'
+import { settled } from '../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../testing/citizen/rights-island.js'
+import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.js'
+
+/** The order in which a follower's HTTP API passes on the writes of a rate-limited account. */
+
+let island: RightsIsland
+afterEach(() => island.closeCitizens())
+
+const many = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i))
+const repliesTo = (sent: { reply: Promise<Reply> }[]) =>
+  settled(island, Promise.all(sent.map(({ reply }) => reply)), 60_000)
+
+async function limitedTo(limits: AccountSettings) {
+  const doors = new MemoryDoors()
+  island = await RightsIsland.with({}, () => ({ http: doors.http }))
+  const admin = island.as('shared', island.president)
+  const { secret } = await settled(island, admin.accounts.add('visits', { write: ['visits/'], ...limits }))
+  await island.pass(300)
+  const [door, president] = [island.follower.name, island.president.name]
+  island.delayMs = (from, to) => (from === president && to === door ? 40 : 0)
+  const headers = { authorization: `Bearer ${httpToken(secret)}` }
+  const post = (route: string, given: object) => doors.send(door, `POST /v1/${route}`, given, headers)
+  const count = (more = {}) => post('increment', { key: 'visits/n', ...more })
+  return { post, count, stored: async () => Number((await settled(island, admin.get('visits/n'))).value) }
+}
+
+test('writes whose callers stay pass in their order, at the full rate', async () => {
+  const { count } = await limitedTo({ rate: 100 })
+  const [startedAt, sent] = [island.clock.now(), many(150, () => count())]
+  await island.pass(300)
+  const replies = await repliesTo([...sent, ...many(250, () => count())])
+  expect(replies.map(({ json }) => json.value ?? json.error)).toEqual(many(400, (i) => i + 1))
+  expect(island.clock.now() - startedAt).toBeLessThan(3_600)
+})
+
+test('the oldest write leaves its turn to a new one, so that few pass while their callers leave', async () => {
+  const { count, stored } = await limitedTo({ rate: 10 })
+  let heard = 0
+  for (let i = 0; i < 300; i++) {
+    const { reply, hangUp } = count()
+    island.clock.after(1_000, hangUp)
+    void reply.then(({ status }) => {
+      if (status === 200) heard += 1
+    })
+    await island.pass(50)
+  }
+  await island.pass(1_500)
+  expect(heard).toBeGreaterThan(130)
+  expect((await stored()) - heard).toBeLessThan(15)
+})
+
+test('no new write gets the turn of an older one whose caller still waits', async () => {
+  const { count } = await limitedTo({ rate: 2 })
+  const burst = many(4, () => count())
+  await island.pass(300)
+  burst.push(...many(10, () => count()))
+  for (let i = 0; i < 100; i++) {
+    island.clock.after(500, count().hangUp)
+    await island.pass(100)
+  }
+  expect((await repliesTo(burst)).map(({ status }) => status)).toEqual(many(14, () => 200))
+})
+
+test('a write that gets no turn is refused within its deadline, and is told how long the limit is used up', async () => {
+  const { post, count, stored } = await limitedTo({ bandwidth: 1_000 })
+  await repliesTo([post('put', { key: 'visits/large', value: 'x'.repeat(60_500) })])
+  count({ deadlineMs: 20_000 })
+  await island.pass(300)
+  const [startedAt, deadlineMs] = [island.clock.now(), 3_000]
+  const late = [count({ deadlineMs }), post('lease', { deadlineMs }), post('lock', { name: 'visits/l', deadlineMs })]
+  for (const { status, json, headers } of await repliesTo(late)) {
+    expect([status, json.error]).toMatchObject([503, { outcome: 'none', reason: 'account-limit' }])
+    expect(Number(headers['retry-after'])).toBeGreaterThan(55)
+  }
+  expect(island.clock.now() - startedAt).toBeLessThan(deadlineMs)
+  expect(await stored()).toBe(0)
+})
