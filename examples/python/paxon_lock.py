@@ -93,15 +93,11 @@ class Lock:
     Threads may share a Lock, and then get it in order of arrival. It is not reentrant.
 
     urls is one address or a list of them. Requests carry the bearer token, so they go through the proxies of the
-    environment (http_proxy, https_proxy) only with use_proxy=True.
+    environment (http_proxy, https_proxy) only with use_proxy=True. The parliament needs feature level 10.
     """
 
-    # Seconds. Proxies drop a silent request after a minute, so a longer wait asks again and loses its queue position.
-    wait_per_request = 40.0
-    # A frozen priest looks like a long wait for the lock, so each priest must first answer a probe within this time.
-    probe_timeout = 3.0
-    # The deadline of each write that a priest makes for us. Taking the lock needs up to three, besides the wait.
-    step_deadline = 4.0
+    # Seconds after which the next priest is asked, at most. A repeated request keeps its place in the lock's queue.
+    request_timeout = 5.0
     # The longest pause before all priests are asked again, unless one has asked for more with Retry-After.
     pause = 0.5
     # How long a release is retried. If it fails, others have to wait until the TTL runs out.
@@ -154,55 +150,38 @@ class Lock:
             raise LockLost(self.name)
 
     def _wait_for_grant(self, end):
-        self._failed_mark = None
         while True:
+            key = uuid.uuid4().hex
             try:
-                return self._until(end, lambda: self._at_any(lambda url: self._acquire(url, end)))
+                return self._until(end, lambda: self._acquire(key, end))
             except Refused as refusal:
+                if refusal.code == "BAD_REQUEST" and "feature level" in str(refusal):
+                    refusal.args = (f"The parliament's level is too low for this lock's Idempotency-Key: {refusal}",)
                 if refusal.code not in ("LOCKED", "LEASE_ENDED") or time.monotonic() >= end:
                     raise
+            except BaseException as error:  # Such as KeyboardInterrupt. Hanging up would leave our place for a TTL.
+                if not isinstance(error, Unavailable):
+                    with contextlib.suppress(Refused, Unavailable):
+                        self._release(self._acquire(key, 0))
+                raise
+
+    def _acquire(self, key, end):
+        def wish():
+            wait = max(0, min(end - time.monotonic(), 60))
+            return {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": math.ceil(wait * 1000)}
+
+        sent_at, held = self._at_any(lambda url: self._post(url, "lock", wish(), key))
+        grant = _Grant(held["lease"], held["token"], sent_at + held["validMs"] / 1000)
+        # The validity counts from when the request was sent, so little of it may be left after a slow answer.
+        if grant.valid_until - time.monotonic() < self.ttl / 2:
+            self._renew(grant)
+        return grant
 
     def _release(self, grant):
         grant.done.set()
         end = time.monotonic() + min(self.ttl, self.release_timeout)
         with contextlib.suppress(Unavailable):  # The lease ends by itself.
-            self._until(end, lambda: self._call("end", {"lease": grant.lease}, self.ttl / 4))
-
-    def _acquire(self, url, end):
-        self._probe(url)
-        if self._failed_mark:
-            self._end_marked(url, self._failed_mark)
-            # The failed request may reach the lock's queue only after this cleanup, so clean up once more later.
-            threading.Thread(target=self._look_again, args=[self._failed_mark], daemon=True).start()
-        # Tag the request with a unique value, so that the next attempt can find its lease if the answer is lost.
-        self._failed_mark = uuid.uuid4().hex
-        wait = max(0, min(end - time.monotonic(), self.wait_per_request))
-        wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": math.ceil(wait * 1000)}
-        try:
-            sent_at, held = self._post(url, "lock", {**wish, "value": self._failed_mark}, wait + 15)
-        except Refused:
-            self._failed_mark = None
-            raise
-        grant = _Grant(held["lease"], held["token"], sent_at + held["validMs"] / 1000)
-        # The validity counts from when the request was sent, so little of it may be left after a long wait.
-        if grant.valid_until - time.monotonic() < self.ttl / 2:
-            self._renew(grant)
-        return grant
-
-    def _end_marked(self, url, mark):
-        """Ends the lease of a failed request, which would otherwise keep its place or the lock for a TTL."""
-        query = urllib.parse.urlencode({"prefix": self.name, "deadlineMs": int(800 * self.step_deadline)})
-        for line in self._request(url, f"locks?{query}", self.step_deadline):
-            if "error" in line:
-                raise Unavailable(f"{url}: {line['error']['message']}")
-            for place in line["holders"] + line["waiting"]:
-                if place["value"] == mark:
-                    self._post(url, "end", {"lease": place["lease"]}, self.step_deadline)
-
-    def _look_again(self, mark):
-        time.sleep(1)
-        with contextlib.suppress(Unavailable, Refused):
-            self._until(time.monotonic() + self.ttl, lambda: self._at_any(lambda url: self._end_marked(url, mark)))
+            self._until(end, lambda: self._call("end", {"lease": grant.lease}))
 
     def _keep(self, grant):
         pause = self.ttl / 4
@@ -216,22 +195,24 @@ class Lock:
                 grant.done.set()
 
     def _renew(self, grant):
-        sent_at, _ = self._call("renew", {"lease": grant.lease, "token": grant.token}, self.ttl / 4)
+        sent_at, _ = self._call("renew", {"lease": grant.lease, "token": grant.token})
         grant.valid_until = sent_at + 0.8 * self.ttl
 
     def _until(self, end, attempt):
-        """Repeats an attempt while no priest answers. Waiting does not help against wrong certificates."""
+        """Repeats an attempt while no priest answers, a last time after `end`. Wrong certificates end it at once."""
         while True:
+            began = time.monotonic()
             try:
                 return attempt()
             except Unavailable as failure:
-                left = end - time.monotonic()
-                if left <= 0 or failure.is_untrusted:
+                if began >= end or failure.is_untrusted:
                     raise
-                time.sleep(min(left, failure.retry_after + random.uniform(self.pause / 2, self.pause)))
+                now = time.monotonic()
+                again = max(now + failure.retry_after, began + random.uniform(self.pause / 2, self.pause))
+                time.sleep(max(0, min(again, end) - now))
 
-    def _call(self, route, arguments, timeout):
-        return self._at_any(lambda url: self._post(url, route, arguments, timeout))
+    def _call(self, route, arguments):
+        return self._at_any(lambda url: self._post(url, route, arguments))
 
     def _at_any(self, ask):
         """Tries each priest in turn. A priest that fails moves to the end of the list for later calls."""
@@ -248,26 +229,20 @@ class Lock:
             all(failure.is_untrusted for failure in failures),
         )
 
-    def _post(self, url, route, arguments, timeout):
+    def _post(self, url, route, arguments, key=None):
         """Returns when the request was sent, and its answer."""
+        timeout, headers = min(self.ttl / 4, self.request_timeout), self.headers
+        if key:  # Taking a lock needs several round trips between the priests, however short the TTL is.
+            timeout, headers = max(timeout, 1), {**headers, "Idempotency-Key": key}
         # With a deadline below our timeout, the priest reports why a request failed, such as an account's rate limit.
-        body = json.dumps({**arguments, "deadlineMs": int(min(0.8 * timeout, self.step_deadline) * 1000)})
-        sent_at = time.monotonic()
-        return sent_at, self._request(url, route, timeout, "POST", body.encode())[0]
-
-    def _probe(self, url):
-        self._request(url, "openapi.json", self.probe_timeout, "HEAD")
-
-    def _request(self, url, path, timeout, method="GET", body=None):
-        """Returns the lines of JSON in the answer."""
-        request = urllib.request.Request(f"{url}/v1/{path}", body, self.headers, method=method)
+        body = json.dumps({**arguments, "deadlineMs": int(800 * timeout)})
+        request = urllib.request.Request(f"{url}/v1/{route}", body.encode(), headers)
         send = urllib.request.urlopen if self.use_proxy else _opener_without_proxy().open
+        sent_at = time.monotonic()
         try:
             with send(request, timeout=timeout) as answer:
-                return [json.loads(line) for line in answer.read().splitlines()]
+                return sent_at, json.load(answer)
         except urllib.error.HTTPError as answer:
-            if method == "HEAD":
-                return []  # Any answer will do for a probe.
             error = {"code": None, "message": str(answer)}  # A proxy sends no JSON.
             with contextlib.suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
                 error = {**error, **json.load(answer)["error"]}

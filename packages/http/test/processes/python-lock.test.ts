@@ -21,12 +21,12 @@ def error_of(call):
     except Exception as error: return error
 `
 
-type Fault = (response: ServerResponse, body: string) => unknown
+type Fault = (response: ServerResponse, forward: () => Promise<Response>) => unknown
 
 let island: HttpIsland
 let proxy: Server | undefined
 let name = 'a&b +ü'
-let asked: { route: string; agent: string | undefined; at: number }[]
+let asked: { route: string; agent: string | undefined; key: string; at: number }[]
 beforeAll(async () => {
   island = await HttpIsland.start()
 })
@@ -44,11 +44,16 @@ async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = '
     // A request to a forward proxy has a whole URL in place of a path.
     const route = url.startsWith('http:') ? 'proxied' : url.replace(/^\/v1\/|\?.*/g, '')
     const body = await text(request)
-    asked.push({ route, agent: headers['user-agent'], at: performance.now() })
+    const key = `${headers['idempotency-key'] ?? ''}`
+    asked.push({ route, agent: headers['user-agent'], key, at: performance.now() })
+    const hangUp = new AbortController()
+    response.on('close', () => hangUp.abort())
+    const forward = () =>
+      island.open(url, { method, body, headers: key ? { 'idempotency-key': key } : {}, signal: hangUp.signal })
     const fault = faults[route]?.shift()
-    if (fault) return void fault(response, body)
-    const answer = await island.open(url, { method, body: body || null }).catch(() => null)
-    response.writeHead(answer?.status ?? 502).end(await answer?.text())
+    if (fault) return void fault(response, forward)
+    const answer = await forward().catch(() => null)
+    response.writeHead(answer?.status ?? 502).end(await answer?.text().catch(() => ''))
   }).listen(0, '127.0.0.1')
   await once(proxy, 'listening')
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
@@ -61,21 +66,16 @@ async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = '
 }
 
 const breakOff: Fault = (response) => response.destroy()
-const loseGrant: Fault = (response, body) => island.call('lock', JSON.parse(body)).then(() => response.destroy())
+const loseGrant: Fault = (response, forward) => forward().then(() => response.destroy())
 const status = () => island.call('lockStatus', { name })
 const requestsOf = (wanted: string) => asked.filter(({ route }) => route === wanted)
-
-test('the value of a request leads to its lease, as rule 5 of the manual needs', async () => {
-  const { lease } = await island.call('lock', { name, value: 'mark' })
-  const { text: line } = await island.ask(`/v1/locks?prefix=${encodeURIComponent(name)}`)
-  expect(JSON.parse(line)).toMatchObject({ holders: [{ lease, value: 'mark' }] })
-})
+const keysOfLocks = () => new Set(requestsOf('lock').map(({ key }) => key))
+const waiters = (count: number) => eventually(`${count} waiters`, async () => (await status()).waiting.length === count)
 
 if (spawnSync('python3', ['--version']).status === 0) {
   test.each<[string, Record<string, Fault[]>]>([
-    ['its priest restarts', { lock: [breakOff], 'openapi.json': [breakOff, breakOff], locks: [breakOff] }],
+    ['its priest restarts', { lock: [breakOff, breakOff, breakOff] }],
     ['its grant is lost', { lock: [loseGrant] }],
-    ['a lost grant shows only at the second look', { lock: [loseGrant], locks: [(response) => response.end()] }],
     ['its release fails', { end: [breakOff, (response) => response.writeHead(502).end('<html>')] }],
   ])('a job gets the lock and leaves it free, although %s', async (_, faults) => {
     await runJob(faults)
@@ -83,21 +83,45 @@ if (spawnSync('python3', ['--version']).status === 0) {
     expect(await status()).toMatchObject({ holders: [], waiting: [] })
   })
 
-  test('a job ends the place of its dead request in the queue, and no other lease', async () => {
+  test('a job keeps its place in the queue from one attempt to the next', async () => {
     const { lease } = await island.call('lock', { name, ttlMs: 600_000 })
-    const dieWhileWaiting: Fault = async (response, body) => {
-      const door = island.citizen()
-      door.acquire(name, { ttlMs: 600_000, value: JSON.parse(body).value }).catch(() => {})
-      await eventually('the place', async () => (await status()).waiting.length === 1)
-      door.close()
+    const overtake = async () => {
+      await waiters(1)
+      const later = island.call('lock', { name, value: 'later' })
+      await waiters(2)
+      const attempts = requestsOf('lock').length
+      await eventually('two more attempts', () => requestsOf('lock').length > attempts + 1)
+      expect((await status()).waiting).toEqual(['', 'later'])
+      await island.call('end', { lease })
+      await island.call('end', { lease: (await later).lease })
+    }
+    await Promise.all([runJob({}, 15, 'Lock.request_timeout = 1\nwith lock(): pass'), overtake()])
+    expect([keysOfLocks().size, requestsOf('end').length]).toEqual([1, 1])
+  })
+
+  test('a job whose lost grant has ended asks with a new key', async () => {
+    const loseAndEnd: Fault = async (response, forward) => {
+      await island.call('end', { lease: JSON.parse(await (await forward()).text()).lease })
       response.destroy()
     }
-    const release = async () => {
-      await eventually('the next request', () => requestsOf('lock').length === 2)
-      expect(await island.call('end', { lease })).toMatchObject({ ended: true })
-    }
-    await Promise.all([runJob({ lock: [dieWhileWaiting] }), release()])
-    expect(requestsOf('end')).toHaveLength(2)
+    await runJob({ lock: [loseAndEnd] })
+    expect([requestsOf('lock').length, keysOfLocks().size]).toEqual([3, 2])
+  })
+
+  test.each([
+    ['is interrupted', 15, 'signal.setitimer(signal.ITIMER_REAL, 1)', 'KeyboardInterrupt'],
+    ['has waited for as long as one attempt lasts', 1, 'Lock.request_timeout = 1', 'Refused'],
+  ])('a job that %s leaves the queue', async (_, waitSeconds, setUp, error) => {
+    await island.call('lock', { name, ttlMs: 600_000 })
+    const job = `import signal\nsignal.signal(signal.SIGALRM, signal.default_int_handler)\n${setUp}\nwith lock(): pass`
+    await expect(runJob({}, waitSeconds, job)).rejects.toMatchObject({ stderr: expect.stringContaining(error) })
+    expect(await status()).toMatchObject({ waiting: [] })
+  })
+
+  test('a job says that the feature level is too low', async () => {
+    const held = await HttpIsland.start({ priest: { holdLevel: 9 } })
+    const job = `sys.argv[1] = "${held.url}"\nwith lock(): pass`
+    await expect(runJob({}, 15, job).finally(() => held.stop())).rejects.toThrow(/too low.*needs feature level 10/)
   })
 
   test('a job names itself, and heeds Retry-After', async () => {
@@ -110,11 +134,11 @@ if (spawnSync('python3', ['--version']).status === 0) {
   test('a job that does not wait asks once for a lock that is held', async () => {
     await island.call('lock', { name, ttlMs: 600_000 })
     await expect(runJob({}, 0)).rejects.toThrow('Refused')
-    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock'])
+    expect(asked.map(({ route }) => route)).toEqual(['lock'])
   })
 
   test('a job gives up when its wait has ended', async () => {
-    await expect(runJob({ 'openapi.json': Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
+    await expect(runJob({ lock: Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
   })
 
   test('thirty jobs take turns, also after one whose process has ended and one that has raised', async () => {
@@ -246,7 +270,7 @@ with lock() as shared, ThreadPoolExecutor(1) as other:
     other.submit(shared.check).result()
 assert type(error_of(shared.check)).__name__ == "LockLost"`
     await runJob({}, 15, job)
-    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock', 'end'])
+    expect(asked.map(({ route }) => route)).toEqual(['lock', 'end'])
   })
 
   test('a Lock can be entered again after a refused request and after a refused release', async () => {
@@ -256,8 +280,7 @@ shared = lock()
 def use():
     with shared: pass
 assert [type(error_of(use)).__name__ for _ in range(3)] == ["Refused", "Refused", "NoneType"]`
-    const endAndRefuse: Fault = (response, body) =>
-      island.call('end', JSON.parse(body)).then(() => refuse(response, body))
+    const endAndRefuse: Fault = (response, forward) => forward().then(() => refuse(response, forward))
     await runJob({ lock: [refuse], end: [endAndRefuse] }, 15, job)
   })
 
@@ -268,7 +291,7 @@ shared.wait = 0
 assert type(error_of(shared.__enter__)).__name__ == "Unavailable"
 shared.wait = 15
 with shared: pass`
-    await runJob({ 'openapi.json': [breakOff] }, 15, job)
+    await runJob({ lock: [breakOff] }, 15, job)
   })
 
   test('a copy of a Lock and a forked child have turns of their own', async () => {
@@ -331,8 +354,8 @@ import os
 os.environ.update(http_proxy=sys.argv[1], no_proxy="")
 with lock(): pass
 assert type(error_of(lock(use_proxy=True).__enter__)).__name__ == "Refused"`
-    await runJob({ proxied: Array(2).fill((response: ServerResponse) => response.writeHead(403).end()) }, 15, job)
-    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock', 'end', 'proxied', 'proxied'])
+    await runJob({ proxied: [(response) => response.writeHead(403).end()] }, 15, job)
+    expect(asked.map(({ route }) => route)).toEqual(['lock', 'end', 'proxied'])
   })
 
   test('a job whose renewals find no majority learns that its lock is lost', async () => {

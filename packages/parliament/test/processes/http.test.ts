@@ -81,7 +81,7 @@ try:
         first = grant.valid_until
         while grant.valid_until == first: time.sleep(0.01)
         print("renewed" if grant.valid_until > first else "not renewed")
-        lock._call("end", {"lease": grant.lease}, 20)
+        lock._call("end", {"lease": grant.lease})
         grant.done.wait()
 except LockLost:
     print("lost")
@@ -106,8 +106,7 @@ testWith(
 testWith('python3', 'that lock passes a frozen priest, and names a certificate that it does not trust', async () => {
   await useServed()
   const env = { ...process.env, TOKEN: String((await island.json('token')).token), no_proxy: '*' }
-  // A request for a lock may be silent for 55 s.
-  const options = { cwd: join(ROOT, 'examples/python'), timeout: 40_000 }
+  const options = { cwd: join(ROOT, 'examples/python'), timeout: 2 * DEADLINE_MS }
   const main = (more = {}) =>
     promisify(execFile)('python3', ['-B', 'main.py', ...urls()], { ...options, env: { ...env, ...more } })
   await expect(main()).rejects.toMatchObject({ stderr: expect.stringContaining('CERTIFICATE_VERIFY_FAILED') })
@@ -138,8 +137,8 @@ async function behindNginx(check: (url: string) => Promise<void>): Promise<void>
 const WAITING = `
 import sys, time
 from paxon_lock import Lock, Refused
-assert Lock.wait_per_request + 15 < 60
-Lock.wait_per_request = 0.5
+assert Lock.request_timeout < 60
+Lock.request_timeout = 1.5
 began = time.monotonic()
 try:
     Lock(sys.argv[2:], "held", wait=2.5, bearer=sys.argv[1]).__enter__()
