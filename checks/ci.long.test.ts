@@ -58,7 +58,7 @@ function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as s
     standIn('bin/node', `${version}\n${count}\n${failIf('$2')}`)
     const paths = execFileSync('bash', ['-c', 'type -P "$@"', '', ...TOOLS], { encoding: 'utf8' }).split('\n')
     for (const [i, name] of TOOLS.entries()) symlinkSync(paths[i] ?? '', join(folder, 'bin', name))
-    const env = { PATH: join(folder, 'bin'), CI: 'true' }
+    const env = { PATH: join(folder, 'bin'), CI: 'true', SYSTEM_PYTHON: 'python3' }
     return spawnSync('bash', [join(folder, 'clone/.ci/run'), ...flags], { env, encoding: 'utf8' })
   } finally {
     rmSync(folder, { recursive: true })

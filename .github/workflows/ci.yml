@@ -41,10 +41,10 @@ jobs:
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
-      - name: Install Prometheus, nginx and nftables
+      - name: Install Prometheus, nginx, nftables and urllib3
         run: |
           sudo apt-get update
-          sudo apt-get install -y --no-install-recommends prometheus nginx-light nftables
+          sudo apt-get install -y --no-install-recommends prometheus nginx-light nftables python3-urllib3
           sudo systemctl disable --now prometheus nginx
       # Ubuntu gives a user no rights in namespaces of their own. Gray failures, small disks and several hosts would be
       # skipped without them, so the second line fails the job instead.

@@ -2,10 +2,10 @@ import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
+import { DEADLINE_MS, soon } from '../../../../testing/eventually.js'
+import { startNginx } from '../../../../testing/http/nginx.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
-import { freePort } from '../../../../testing/processes/machine.js'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
 
 const ROOT = join(__dirname, '../../../..')
@@ -114,25 +114,6 @@ testWith('python3', 'that lock passes a frozen priest, and names a certificate t
   expect((await main({ SSL_CERT_FILE: join(island.charter, 'ca.crt') })).stdout).toContain('7 are left')
 })
 
-/** Runs the block of the manual, with 2 s for an answer instead of 60. */
-async function behindNginx(check: (url: string) => Promise<void>): Promise<void> {
-  const host = `127.0.0.1:${await freePort()}`
-  const block = (/^```nginx\n(.*?)^```$/ms.exec(PAGE)?.[1] ?? '')
-    .replace('127.0.0.1:8080', host)
-    .replace(/([abc])\.example\.org:4701/g, (_, letter) => new URL(island.urls['abc'.indexOf(letter)] ?? '').host)
-    .replace('/etc/nginx/paxon-ca.crt', join(island.charter, 'ca.crt'))
-    .replace('proxy_read_timeout 60s', 'proxy_read_timeout 2s')
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`)
-  const file = join(folder(), 'nginx.conf')
-  const main = 'daemon off; master_process off; pid nginx.pid; error_log stderr; events {}'
-  writeFileSync(file, `${main} http { access_log off; ${paths.join(' ')}\n${block}}`)
-  const words = ['-p', folder(), '-e', 'stderr', '-c', file]
-  await promisify(execFile)('nginx', ['-t', ...words])
-  island.launch(['nginx', ...words])
-  await eventually('nginx', () => fetch(`http://${host}/v1/openapi.json`, { method: 'HEAD' }).catch(() => null))
-  await check(`http://${host}`)
-}
-
 /** Waits for longer than the proxy would, in requests that are shorter. */
 const WAITING = `
 import sys, time
@@ -150,28 +131,27 @@ testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, 
   await useServed()
   const bearer = String((await island.json('token')).token)
   const headers = { authorization: `Bearer ${bearer}` }
-  await behindNginx(async (url) => {
-    const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body, headers })
-    const post = (call: string, given: object) => ask('POST', call, JSON.stringify(given))
-    /** nginx takes its priests in turn. */
-    const atEach = async (send: () => Promise<Response>) =>
-      (await Promise.all(island.priests.map(send))).map(({ status }) => status).sort()
-    const { lease, token } = JSON.parse(await (await post('lock', { name: 'held', ttlMs: 600_000 })).text())
-    expect(await atEach(() => post('lock', { name: 'held' }))).toEqual([504, 504, 504])
-    expect(await atEach(() => post('renew', { lease, token }))).toEqual([200, 200, 200])
+  const url = await startNginx(island)
+  const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body, headers })
+  const post = (call: string, given: object) => ask('POST', call, JSON.stringify(given))
+  /** nginx takes its priests in turn. */
+  const atEach = async (send: () => Promise<Response>) =>
+    (await Promise.all(island.priests.map(send))).map(({ status }) => status).sort()
+  const { lease, token } = JSON.parse(await (await post('lock', { name: 'held', ttlMs: 600_000 })).text())
+  expect(await atEach(() => post('lock', { name: 'held' }))).toEqual([504, 504, 504])
+  expect(await atEach(() => post('renew', { lease, token }))).toEqual([200, 200, 200])
 
-    const options = { cwd: join(ROOT, 'examples/python'), env: { ...process.env, no_proxy: '*' }, timeout: DEADLINE_MS }
-    expect((await promisify(execFile)('python3', ['-B', '-c', WAITING, bearer, url], options)).stdout).toBe(
-      'LOCKED True\n',
-    )
+  const options = { cwd: join(ROOT, 'examples/python'), env: { ...process.env, no_proxy: '*' }, timeout: DEADLINE_MS }
+  expect((await promisify(execFile)('python3', ['-B', '-c', WAITING, bearer, url], options)).stdout).toBe(
+    'LOCKED True\n',
+  )
 
-    expect(await ask('PUT', 'keys/a//b%2F', 'whole')).toMatchObject({ status: 200 })
-    expect(await (await post('get', { key: 'a//b/' })).json()).toMatchObject({ value: 'whole' })
-    expect(await (await fetch(`${url}/v1/keys/a//b/`, { headers })).text()).toBe('whole')
-    expect(await post('put', { key: 'large', value: 'x'.repeat(1024 * 1024) })).toMatchObject({ status: 200 })
+  expect(await ask('PUT', 'keys/a//b%2F', 'whole')).toMatchObject({ status: 200 })
+  expect(await (await post('get', { key: 'a//b/' })).json()).toMatchObject({ value: 'whole' })
+  expect(await (await fetch(`${url}/v1/keys/a//b/`, { headers })).text()).toBe('whole')
+  expect(await post('put', { key: 'large', value: 'x'.repeat(1024 * 1024) })).toMatchObject({ status: 200 })
 
-    await island.stopPriest('alpha', 'SIGKILL')
-    expect(await atEach(() => ask('PUT', 'keys/k', ''))).toContain(502)
-    expect(await atEach(() => post('get', { key: 'k', level: 'local' }))).toEqual([200, 200, 200])
-  })
+  await island.stopPriest('alpha', 'SIGKILL')
+  expect(await atEach(() => ask('PUT', 'keys/k', ''))).toContain(502)
+  expect(await atEach(() => post('get', { key: 'k', level: 'local' }))).toEqual([200, 200, 200])
 })
