@@ -12,6 +12,7 @@ import { keyIsLinearizable } from './checkers/linearizability.js'
 import { Messagebooks } from './checkers/messagebooks.js'
 import { Monitor } from './checkers/monitor.js'
 import { checkPrefixLimits } from './checkers/prefix-limits.js'
+import { checkRepeats } from './checkers/repeats.js'
 import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
 import { runDepositionPhase } from './deposition-phase.js'
@@ -40,6 +41,7 @@ import { LibraryHolder } from './world/library-holders.js'
 import { PrefixLimiter } from './world/limiters.js'
 import { Links } from './world/link-delays.js'
 import { SimulatedOperator } from './world/operator.js'
+import { Repeater } from './world/repeaters.js'
 import { forbidRealTime, Scheduler } from './world/scheduler.js'
 import { Trace } from './world/trace.js'
 import { SimulatedWatcher } from './world/watchers.js'
@@ -195,6 +197,7 @@ class SeedRun {
   private readonly holders: readonly (SimulatedHolder | LibraryHolder)[]
   private readonly writers: readonly ExpiringWriter[]
   private readonly limiters: readonly PrefixLimiter[]
+  private readonly repeaters: readonly Repeater[]
   private readonly watchers: readonly SimulatedWatcher[]
   /** Makes the calls that must succeed after the end of the faults. It knows the addresses of all priests. */
   private readonly lastCitizen: SimulatedCitizen
@@ -265,6 +268,9 @@ class SeedRun {
     this.limiters = (plan.leases === null ? [] : plan.limiters).map(
       (of) => new PrefixLimiter(this.world, of, urlsOf(of.at, of.learn), chance.split(of.name), plan.secret),
     )
+    this.repeaters = (plan.leases === null ? [] : plan.repeaters).map(
+      (of) => new Repeater(this.world, of, [...urls.values()], chance.split(of.name)),
+    )
     this.watchers = (plan.leases?.holders ?? []).slice(0, WATCHERS).map((like, i) => {
       const name = `w${i + 1}`
       const at = urlsOf(like.at, false)
@@ -280,7 +286,7 @@ class SeedRun {
   }
 
   private get users() {
-    return [...this.citizens, ...this.holders, ...this.watchers, ...this.writers, ...this.limiters]
+    return [...this.citizens, ...this.holders, ...this.watchers, ...this.writers, ...this.limiters, ...this.repeaters]
   }
 
   private get hosts(): readonly PriestHost[] {
@@ -728,6 +734,8 @@ class SeedRun {
     if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
     const told = this.limiters.flatMap((limiter) => limiter.told)
     if (told.length > 0) checkPrefixLimits(told, decrees, monitor.founding?.format ?? 1, verdict)
+    const repeated = this.repeaters.flatMap(({ writes }) => writes)
+    if (repeated.length > 0) checkRepeats(repeated, decrees, monitor.founding?.format ?? 1, verdict)
     checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict, this.world.faultyLaw)
     this.checkLinearizability(answers.executedAs)
   }

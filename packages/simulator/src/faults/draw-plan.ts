@@ -43,6 +43,7 @@ const PURPOSES = {
   rollChanges: 'roll',
   writers: 'writers',
   limiters: 'limiters',
+  repeaters: 'repeaters',
   sharers: 'sharers',
   addresses: 'old hosts',
 } as const
@@ -129,6 +130,7 @@ export function drawPlan(seed: number): Plan {
     ...drawRollChanges(special, chance),
     writers: drawWriters(special, chance.split(PURPOSES.writers), 'e'),
     limiters: drawWriters(special, chance.split(PURPOSES.limiters), 'p'),
+    repeaters: drawWriters(special, chance.split(PURPOSES.repeaters), 'i'),
     sharers: drawSharers(special, chance),
   }
 }
@@ -151,6 +153,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     leases: null,
     writers: [],
     limiters: [],
+    repeaters: [],
     sharers: [],
     programs: null,
     lawError: null,

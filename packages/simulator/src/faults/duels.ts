@@ -64,6 +64,7 @@ export function planOfDuels(plan: Plan, kind: DuelKind): Plan {
     mayLoseMajority: false,
     writers: [],
     limiters: [],
+    repeaters: [],
     sharers: [],
     rollChanges: null,
     leases: null,

@@ -35,6 +35,8 @@ export interface Plan {
   readonly writers: readonly WriterPlan[]
   /** Programs that set size limits on prefixes and write under them. Only runs with leases have any. */
   readonly limiters: readonly WriterPlan[]
+  /** Programs that repeat tagged writes from new sessions. Only runs with leases have any. */
+  readonly repeaters: readonly WriterPlan[]
   /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
   readonly sharers: readonly HolderPlan[]
   /** Null except in the extra run that tests the client library with application programs. */

@@ -41,6 +41,7 @@ export function planOfPrograms(plan: Plan): Plan {
     leases: { locks: 0, holders: [] },
     writers: [],
     limiters: [],
+    repeaters: [],
     sharers: [],
     largeValues: null,
     lawError: null,

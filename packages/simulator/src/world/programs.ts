@@ -42,6 +42,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected readonly connections: ProcessNetwork
   protected isFinished = false
   private readonly network: MemoryNetwork
+  private readonly secret: string | null
 
   /** @param urls the priests' addresses that the program starts with */
   constructor(world: World, plan: P, urls: readonly string[], chance: Chance, secret = clientSecretOf(world.plan)) {
@@ -52,9 +53,16 @@ export class SimulatedProgram<P extends ProgramPlan> {
     world.links.addHost(plan.name)
     this.network = new MemoryNetwork(world.links.hub, plan.name)
     this.connections = new ProcessNetwork(this.network, this.process, null)
-    this.citizen = new Citizen({
-      at: urls,
-      learn: plan.learn,
+    this.secret = secret
+    this.citizen = this.newCitizen(urls, plan.learn, chance)
+  }
+
+  /** Returns a client in this program's process. It has a session of its own. */
+  protected newCitizen(at: readonly string[], learn: boolean, chance: Chance): Citizen {
+    const { plan, secret } = this
+    return new Citizen({
+      at,
+      learn,
       deadlineMs: plan.deadlineMs,
       followRestore: plan.followRestore,
       network: this.connections,

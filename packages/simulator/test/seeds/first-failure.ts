@@ -7,6 +7,7 @@ export const small = (plan: Plan): Plan => ({
   citizens: plan.citizens.slice(0, 2).map((citizen) => ({ ...citizen, inFlight: 1 })),
   largeValues: null,
   limiters: [],
+  repeaters: [],
   rollChanges: null,
   lastingFaults: null,
   gray: null,

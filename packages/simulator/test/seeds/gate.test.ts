@@ -43,6 +43,7 @@ test.each<[string, (plan: Plan) => unknown]>([
   ['programs that hold locks under leases', ({ leases }) => leases],
   ['programs that write keys that expire, and counters', ({ writers }) => writers.length],
   ['programs that limit prefixes', ({ limiters }) => limiters.length],
+  ['programs that repeat tagged writes', ({ repeaters }) => repeaters.length],
   ['programs that share, steal and free locks', ({ sharers }) => sharers.length],
   ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults],
   ['a gray phase', ({ gray }) => gray],

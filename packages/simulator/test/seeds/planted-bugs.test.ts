@@ -2,6 +2,7 @@ import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
 import { SendQueue } from '../../../citizen/src/calls/send-queue.js'
 import { type Holder, KeyValueLaw } from '../../../law/src/index.js'
+import { IdempotencyRecords } from '../../../law/src/key-value/idempotency-records.js'
 import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
 import { PrefixLimits } from '../../../law/src/key-value/prefix-limits.js'
@@ -190,6 +191,26 @@ describe('a planted bug is found:', () => {
       count.call(this, key, Math.max(0, moreBytes))
     })
     expect((await withLimiters()).why).toContain('by the limits of prefixes')
+  })
+
+  function withRepeaters() {
+    const seed = Array.from({ length: 100 }, (_, i) => i).find((each) => drawPlan(each).repeaters.length > 1) ?? 0
+    const repeaters = drawPlan(seed).repeaters.map((one) => ({ ...one, thinkMs: 100, freezeEveryMs: null }))
+    return simulate({ seed, changePlan: (plan) => ({ ...only({})(plan), olderReleaseShare: 0, repeaters }) })
+  }
+
+  it('the law carries out a tagged write although it has a record', async () => {
+    jest.spyOn(IdempotencyRecords.prototype, 'once').mockImplementation((_tag, _operation, _facts, run) => run())
+    expect((await withRepeaters()).why).toContain('took effect in each of the decrees')
+  })
+
+  it('a repeat of a tagged write names its own decree', async () => {
+    const { once } = IdempotencyRecords.prototype
+    jest.spyOn(IdempotencyRecords.prototype, 'once').mockImplementation(function (this: IdempotencyRecords, ...given) {
+      const answer = once.apply(this, given)
+      return 'answer' in answer ? { ...answer, decree: given[2].number } : answer
+    })
+    expect((await withRepeaters()).why).toContain('the first result was')
   })
 
   /** One lock, and programs that meet there often. */
