@@ -1,4 +1,5 @@
 // @ts-check
+import { randomUUID } from 'node:crypto'
 import { Agent, request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { createSecureContext } from 'node:tls'
@@ -9,10 +10,12 @@ import { VALUE } from '../values.js'
 
 const KEYS = 100
 
-/** @type {Record<string, { title: string, call: 'put' | 'get', callers: number }>} */
+/** @type {Record<string, { title: string, call: 'put' | 'keyedPut' | 'get', callers: number }>} */
 const CASES = {
   'put-1': { title: 'puts, one at a time', call: 'put', callers: 1 },
   'put-64': { title: 'puts by 64 callers', call: 'put', callers: 64 },
+  'keyed-put-1': { title: 'puts with an Idempotency-Key, one at a time', call: 'keyedPut', callers: 1 },
+  'keyed-put-64': { title: 'puts with an Idempotency-Key by 64 callers', call: 'keyedPut', callers: 64 },
   'get-1': { title: 'linearizable reads, one at a time', call: 'get', callers: 1 },
   'get-64': { title: 'linearizable reads by 64 callers', call: 'get', callers: 64 },
 }
@@ -31,7 +34,8 @@ export const scenario = {
     for (const [name, side] of Object.entries(await run.startAll())) {
       const client = await run.started(clientOf(side))
       await inParallel(KEYS, 64, client.put)
-      for (const { call, callers } of Object.values(CASES)) await rateOf(client[call], callers, run.plan['warm-up'] / 4)
+      const seconds = run.plan['warm-up'] / Object.keys(CASES).length
+      for (const { call, callers } of Object.values(CASES)) await rateOf(client[call], callers, seconds)
       clients[name] = client
     }
     await run.inTurns(async (side, name) => {
@@ -63,18 +67,22 @@ async function clientOf(side) {
   const [put, get] = cluster ? ['v1/put', 'v1/get'] : ['v3/kv/put', 'v3/kv/range']
   const encoded = (/** @type {string} */ plain) => (cluster ? plain : Buffer.from(plain).toString('base64'))
 
-  /** @param {string} path @param {object} body */
-  async function post(path, body) {
+  /** @param {string} path @param {object} body @param {Record<string, string>} [more] headers */
+  async function post(path, body, more) {
+    const options = { method: 'POST', agent, headers: { ...headers, ...more } }
     /** @type {import('node:http').IncomingMessage} */
     const answer = await new Promise((done, fail) =>
-      request(`${url}/${path}`, { method: 'POST', agent, headers }, done).on('error', fail).end(JSON.stringify(body)),
+      request(`${url}/${path}`, options, done).on('error', fail).end(JSON.stringify(body)),
     )
     const json = await text(answer)
     if (answer.statusCode !== 200) throw new Error(`${path} has got ${answer.statusCode}: ${json}`)
     return JSON.parse(json)
   }
+  const entry = (/** @type {number} */ n) => ({ key: encoded(keyOf(n)), value: encoded(VALUE) })
   return {
-    put: (/** @type {number} */ n) => post(put, { key: encoded(keyOf(n)), value: encoded(VALUE) }),
+    put: (/** @type {number} */ n) => post(put, entry(n)),
+    // etcd and priests of 0.14.0 ignore the header.
+    keyedPut: (/** @type {number} */ n) => post(put, entry(n), { 'idempotency-key': randomUUID() }),
     get: (/** @type {number} */ n) => post(get, { key: encoded(keyOf(n)) }),
     stop: () => agent.destroy(),
   }
