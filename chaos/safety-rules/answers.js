@@ -122,6 +122,21 @@ export const ANSWERS = [
     test: ['packages/http/test/idempotency.heavy.test.ts', 'an attempt whose priest was frozen'],
   },
   {
+    name: 'attempt-asks-again',
+    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'this.#shared ??= await', 'this.#shared = await'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'an attempt that still waits does not ask anew'],
+  },
+  {
+    name: 'overtaken-attempt-withdraws',
+    edit: ['packages/http/src/idempotency.ts', 'refusal.askedIn <= this.arrivedAfter', 'true'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'frozen before it has asked'],
+  },
+  {
+    name: 'late-attempt-locks-again',
+    edit: ['packages/law/src/key-value/key-value-law.ts', 'this.leases.renewed(operation.lease) === null', 'false'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'does not take a freed lock again'],
+  },
+  {
     name: 'unwithdrawn-as-none',
     edit: ['packages/citizen/src/locks/handed-attempt.ts', 'return this.#placed.size > 0', 'return false'],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'an outcome of none is true'],

@@ -4,6 +4,7 @@ import {
   FINGERPRINT_CHARS,
   ID_REUSED,
   KEPT_RESULT_CHARS_MAX,
+  type LostAnswer,
   ONCE_ID_CHARS,
   type OnceRefusal,
   REPEATED,
@@ -45,14 +46,13 @@ function keyIn(text: string): string {
 
 /** The error of a repeat whose first result was too large to keep. */
 export class ResultLost extends HttpError {
-  /** Whether the request's conditions held. */
-  readonly ok: boolean
+  readonly version: LostAnswer['version']
 
-  constructor(decree: number, ok: boolean) {
+  constructor(decree: number, { ok, version }: LostAnswer) {
     const what = `The request was carried out by decree ${decree}, and its conditions ${ok ? 'held' : 'did not hold'}.`
     const why = `Its result had more than ${KEPT_RESULT_CHARS_MAX} characters, so it was not kept: read the keys.`
     super(410, 'STATE_GONE', `${what} ${why}`, [], 'unknown')
-    this.ok = ok
+    this.version = version
   }
 }
 
@@ -60,15 +60,19 @@ export class ResultLost extends HttpError {
 export class KeyedRequest implements Once {
   /** Whether its last write had been carried out before. */
   isReplay = false
+  isLatest = true
   private readonly key: string
   private readonly entry: string | null
   private readonly fingerprint: string
+  private readonly arrivedAfter: number
 
   /**
    * @param entry the caller's account or rights-file entry, since each has its own keys
    * @param request the route and its arguments, without those that only say how long this attempt may take
+   * @param arrivedAfter a decree that had passed before this attempt arrived
    */
-  constructor(key: string, entry: string | null, request: unknown) {
+  constructor(key: string, entry: string | null, request: unknown, arrivedAfter: number) {
+    this.arrivedAfter = arrivedAfter
     this.key = key
     this.entry = entry
     this.fingerprint = digestOf(request, FINGERPRINT_CHARS)
@@ -80,6 +84,7 @@ export class KeyedRequest implements Once {
 
   answered(refusal: OnceRefusal | null): Repeated | null {
     this.isReplay = refusal?.refused === REPEATED
+    this.isLatest = refusal?.refused !== REPEATED || refusal.askedIn <= this.arrivedAfter
     if (refusal === null) return null
     if (refusal.refused === ID_REUSED) throw new KeyReused()
     if (refusal.refused !== REPEATED)
@@ -87,7 +92,7 @@ export class KeyedRequest implements Once {
         'OVERLOADED',
         'There is no room for the record of another Idempotency-Key: try again when older ones have expired.',
       )
-    if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer.ok)
+    if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer)
     return refusal
   }
 }

@@ -2,7 +2,7 @@ import type { CallOptions, HandedWrites, TransactStep } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { HttpError } from './error-statuses.js'
-import { ResultLost } from './idempotency.js'
+import { type KeyedRequest, ResultLost } from './idempotency.js'
 
 // `If-Match` and `If-None-Match` of RFC 9110. The entity tag of a key is its version in quotation marks.
 
@@ -85,6 +85,7 @@ export function isUnmodified(condition: Precondition, version: number): boolean 
  */
 export async function writeIf<const Step extends TransactStep>(
   citizen: HandedWrites,
+  once: KeyedRequest | null,
   condition: Precondition,
   key: string,
   step: Step,
@@ -101,16 +102,17 @@ export async function writeIf<const Step extends TransactStep>(
     return { decree: done.decree, ...done.results[0] }
   }
   const likely = [...(condition.match === '*' ? [] : (condition.match ?? [])), null].filter((v) => holds(condition, v))
-  const ifLost = (error: unknown): never => {
-    // The answer with the key's value was too large for its record. If only one version could match, that is enough.
-    const isOnly = likely.length === 1 && (condition.match !== null || condition.noneMatch === '*')
-    throw error instanceof ResultLost && !error.ok && isOnly ? failed(condition) : error
+  // Only the `get` can have a result too large for its record, and the record then keeps the version.
+  const ifLost = (error: unknown) => {
+    if (!(error instanceof ResultLost) || error.version === undefined) throw error
+    return { ok: false, results: [{ version: error.version }] } as const
   }
   // Without a guess, read the version by a decree too, so that a repeat with an Idempotency-Key finds the same one.
   const readVersion = async () =>
-    (await citizen.transact<typeof get, typeof get>({ then: get }, options)).results[0].version
+    (await citizen.transact<typeof get, typeof get>({ then: get }, options).catch(ifLost)).results[0].version
   let [version = await readVersion()] = likely
-  for (let attempts = 0; holds(condition, version); attempts++) {
+  // Replayed attempts do not count, or a repeat would give up at the same point every time.
+  for (let attempts = 0; holds(condition, version); attempts += once?.isReplay ? 0 : 1) {
     if (attempts === ATTEMPTS_MAX)
       throw new ParliamentError('OVERLOADED', 'Others keep changing the key, and nothing was written: try again.')
     const tried = { if: is(version), then: [step] as const, else: get }
@@ -129,9 +131,8 @@ function onlyExcluded({ match, noneMatch }: Precondition): Version | undefined {
 const WEAK_ADVICE =
   ' If-Match has a weak ETag (W/), which never matches. A proxy that compresses responses makes ETags weak: turn that off, or send the ETag without W/.'
 
-/** @param version the key's version, if it is known */
-function failed({ hasWeakMatch }: Precondition, version?: Version): HttpError {
-  const state = version === null ? 'does not exist' : `has ${version ? `the version ${version}` : 'another version'}`
+function failed({ hasWeakMatch }: Precondition, version: Version): HttpError {
+  const state = version === null ? 'does not exist' : `has the version ${version}`
   const message = `The condition does not hold: the key ${state}.${hasWeakMatch ? WEAK_ADVICE : ''}`
-  return new HttpError(412, 'REFUSED_BY_LAW', message, etagOf(version ?? null))
+  return new HttpError(412, 'REFUSED_BY_LAW', message, etagOf(version))
 }

@@ -112,10 +112,11 @@ export function byUrl<Takes extends z.ZodObject>(
 }
 
 /** Gives a request with an `Idempotency-Key` its fingerprint. A repeat may have other limits on its time. */
-function noteRequest({ request, idempotencyKey, condition }: RouteCall, id: string, given = {}, texts = {}): void {
+function noteRequest(call: RouteCall, id: string, given = {}, texts = {}): void {
+  const { request, idempotencyKey, condition, host } = call
   if (idempotencyKey === null) return
   const what = [id, { ...given, deadlineMs: undefined, waitMs: undefined }, texts, condition]
-  request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what)
+  request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what, host.applied())
 }
 
 /** Returns the calls with which a route writes. */

@@ -76,7 +76,14 @@ const OF_KEYS: readonly Route[] = [
       const { deadlineMs, signal, ...end } = options ?? {}
       const put = await (condition === null
         ? writesOf(citizen, request).put(key, value, options)
-        : writeIf(writesOf(citizen, request), condition, key, { put: key, value, ...end }, { deadlineMs, signal }))
+        : writeIf(
+            writesOf(citizen, request),
+            request.once,
+            condition,
+            key,
+            { put: key, value, ...end },
+            { deadlineMs, signal },
+          ))
       request.json(put, etagOf(put.version))
     },
   ),
@@ -94,7 +101,7 @@ const OF_KEYS: readonly Route[] = [
       request.json(
         await (condition === null
           ? writesOf(citizen, request).delete(key, options)
-          : writeIf(writesOf(citizen, request), condition, key, { delete: key }, options ?? {})),
+          : writeIf(writesOf(citizen, request), request.once, condition, key, { delete: key }, options ?? {})),
       ),
   ),
   post(

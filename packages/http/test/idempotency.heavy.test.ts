@@ -178,6 +178,36 @@ test('a result that is too large to keep still prevents a second effect', async 
     expect((await ask(at, 'PUT /v1/keys/large', 'mine', 'claim', { 'if-none-match': '*' })).status).toBe(412)
 })
 
+test.each<[Record<string, string>, number]>([
+  [{ 'if-none-match': '"1", "2"' }, 200],
+  [{ 'if-none-match': '"1", "2"', 'if-match': '*' }, 200],
+  [{ 'if-none-match': '*' }, 412],
+  [{ 'if-match': 'W/"1"' }, 412],
+])('a write with %j gets its first result, however large the old value is', async (headers, status) => {
+  const { ask, done, citizen } = await setUp({}, ['alpha'])
+  await done(citizen.put('other', ''))
+  await done(citizen.put('large', 'x'.repeat(KEPT_RESULT_CHARS_MAX)))
+  const first = await ask('alpha', 'PUT /v1/keys/large', 'mine', 'k', headers)
+  expect(first.status).toBe(status)
+  const again = await ask('alpha', 'PUT /v1/keys/large', 'mine', 'k', headers)
+  expect(again).toMatchObject({ ...sameAs(first), headers: { ...REPLAYED, etag: first.headers.etag } })
+})
+
+test('a conditional write that others have kept from passing can be repeated', async () => {
+  const { island, ask, done } = await setUp()
+  const rival = citizenOf(island, [island.president.name])
+  await done(rival.put('hot', ''))
+  let isBusy = true
+  const writers = Array.from({ length: 4 }, async () => {
+    while (isBusy) await rival.put('hot', '')
+  })
+  const write = () => ask(island.follower.name, 'PUT /v1/keys/hot', 'mine', 'k', { 'if-none-match': '"1", "2"' })
+  expect(await write()).toMatchObject(refused(503, 'OVERLOADED'))
+  isBusy = false
+  await done(Promise.all(writers))
+  expect((await write()).status).toBe(200)
+})
+
 test.each<[string, HostOptions, RegExp]>([
   ['at level 9', { holdLevel: 9 }, /level 10/],
   ['with a subclass of the store', { law: new (class extends KeyValueLaw {})() }, /built-in/],
@@ -227,6 +257,28 @@ test("a new account gets no replay of a removed one with its name, and a record 
     await done(admin.accounts.remove('worker'))
   }
   expect(values).toEqual([1, 1, 2, 2])
+  island.closeCitizens()
+})
+
+test("the leases of a rights file's entry count against its quota, which refuses no repeat", async () => {
+  const doors = new MemoryDoors()
+  const island = await RightsIsland.with({ a: { write: ['a/'] }, b: { write: ['b/'] } }, () => ({ http: doors.http }))
+  const done = <T>(call: Promise<T>) => settled(island, call)
+  await done(island.as('shared').limitPrefix('a/', 300))
+  await island.pass(200)
+  const lease = (key: string) => {
+    const headers = { 'idempotency-key': key, authorization: `Bearer ${httpToken(secretOf('a'))}` }
+    return done(doors.send('alpha', 'POST /v1/lease', {}, headers).reply)
+  }
+  const first = await lease('k')
+  const [a, b] = [island.as('a'), island.as('b')]
+  const second = await done(a.lease())
+  expect(await failure(island, a.lease())).toEqual(said('REFUSED_BY_LAW', 'none', /"a\/".*leases/))
+  expect(await lease('j')).toMatchObject(refused(422, 'REFUSED_BY_LAW'))
+  expect((await lease('k')).json.lease).toBe(first.json.lease)
+  await done(Promise.all([b.lease(), b.lease(), b.lease()]))
+  await done(second.end())
+  await done(a.lease())
   island.closeCitizens()
 })
 
@@ -322,6 +374,51 @@ describe('a lease or a lock', () => {
       expect(await state()).toEqual({ holders: ['bob'], waiting: [] })
       expect((await done(send(president.name, 'POST /v1/renew', { lease, token }).reply)).status).toBe(200)
     })
+  })
+
+  test.each([
+    ['for longer than the lease', 200, 9_000],
+    ['before it has asked', 0, 2_000],
+  ])('an attempt that was frozen %s times out, and its repeat stays first', async (_, runsMs, frozenMs) => {
+    const { island, send, done, state, release } = await behindAda()
+    const { follower, president } = island
+    const first = send(follower.name, 'POST /v1/lock', { ...BOB, waitMs: 2_000 }, 'k')
+    await island.pass(runsMs)
+    follower.freeze()
+    const again = send(president.name, 'POST /v1/lock', BOB, 'k').reply
+    await island.pass(200)
+    send(president.name, 'POST /v1/lock', { ...BOB, value: 'eve' })
+    await island.pass(frozenMs)
+    follower.thaw()
+    const { status } = await done(first.reply)
+    await island.pass(1_000)
+    expect([status, (await state()).waiting]).toEqual([504, ['bob', 'eve']])
+    await release()
+    expect((await done(again)).status).toBe(200)
+  })
+
+  test('an attempt that still waits does not ask anew after a repeat has given up the place', async () => {
+    const { island, send, ask, done, state } = await behindAda()
+    const first = send('alpha', 'POST /v1/lock', BOB, 'k')
+    await island.pass(200)
+    expect((await ask('beta', 'POST /v1/lock', { ...BOB, waitMs: 0 }, 'k')).status).toBe(409)
+    await island.pass(5_000)
+    expect((await state()).waiting).toEqual([])
+    expect(await done(first.reply)).toMatchObject(refused(410, 'LEASE_ENDED'))
+  })
+
+  test('an attempt that was frozen after it got the lease does not take a freed lock again', async () => {
+    const { island, send, ask, done, citizen } = await setUp()
+    const { follower, president } = island
+    island.delayMs = (_, to) => (to === follower.name ? 50 : 0)
+    const first = send(follower.name, 'POST /v1/lock', BOB, 'k')
+    await island.until(() => president.status.store?.usedBytes !== 0)
+    follower.freeze()
+    const { token } = (await ask(president.name, 'POST /v1/lock', BOB, 'k')).json
+    await ask(president.name, 'POST /v1/unlock', { name: 'l', token })
+    follower.thaw()
+    expect(await done(first.reply)).toMatchObject(refused(410, 'LEASE_ENDED'))
+    expect((await done(citizen.lockStatus('l'))).holders).toEqual([])
   })
 
   test.each([undefined, 'k'])('an outcome of none is true if the withdrawal is cut off (key: %s)', async (key) => {

@@ -5,6 +5,8 @@ import type { LawCalls } from './law-calls.js'
 
 /** An HTTP request with an `Idempotency-Key`. Its writes take effect once, whichever priests repeat them. */
 export interface Once {
+  /** Whether no other attempt is known to have asked since this one arrived, as of the last answer. */
+  readonly isLatest: boolean
   /** Returns the tag of the request's write with this index, from 0. */
   tagOf(step: number): Tag
   /**

@@ -33,8 +33,8 @@ export class HandedAttempt {
   readonly #renew: Renew
   /** The leases that may hold the lock or wait for it. */
   readonly #placed = new Set<number>()
-  /** With a key: the request's lease, and the decree in which this attempt last asked for it. */
-  #shared: { readonly lease: number; readonly askedIn: number } | null = null
+  /** With a key: the request's lease, the answer that began it, and the decree in which this attempt asked for it. */
+  #shared: { readonly lease: number; readonly first: Answer; readonly askedIn: number } | null = null
 
   constructor(calls: LawCalls, once: Once | null, renew: Renew) {
     this.#direct = calls
@@ -55,12 +55,13 @@ export class HandedAttempt {
 
   /**
    * Ends the lease of a request with a key and drops its record, so that a repeat begins anew. The law does neither if
-   * the lease has got the lock, or another attempt has asked for it since.
+   * the lease has got the lock, or another attempt has asked for it since. Nor does an attempt that was overtaken
+   * between its arrival and its own decree.
    * @returns whether the request was withdrawn
    */
   async withdraw(options: CallOptions): Promise<boolean> {
     const [once, shared] = [this.#once, this.#shared]
-    if (once === null || shared === null) return false
+    if (once === null || shared === null || !once.isLatest) return false
     const isWithdrawn = await this.#direct.petition(
       () => withTag(withdrawBody(shared.lease, shared.askedIn), once.tagOf(0)),
       vital(options),
@@ -71,14 +72,15 @@ export class HandedAttempt {
   }
 
   async #petition<T>(build: () => Uint8Array, options: CallOptions, read: (answer: Answer) => T): Promise<T> {
-    const body = build()
+    const [once, body] = [this.#once, build()]
     const operation = readOperation(body)
-    const send = (then: (answer: Answer) => T) => this.#direct.petition(() => body, options, then)
+    const send = (then: (answer: Answer) => T) =>
+      this.#direct.petition(() => (once === null ? body : withTag(body, once.tagOf(0))), options, then)
     if (typeof operation === 'string' || !('lease' in operation))
-      return await (this.#once === null ? send(read) : this.#begin(this.#once, body, options, read))
+      return await (once === null ? send(read) : this.#begin(once, body, options, read))
     const { op, lease } = operation
     if (op === 'unlock' || op === 'end') {
-      if (this.#once !== null) return read(NOTHING_RELEASED)
+      if (once !== null) return read(NOTHING_RELEASED)
       return await send((answer) => {
         this.#placed.delete(lease)
         return read(answer)
@@ -98,9 +100,13 @@ export class HandedAttempt {
     }
   }
 
-  /** Begins the request's lease, or takes over that of an earlier attempt. */
+  /**
+   * Begins the request's lease, or takes over that of an earlier attempt. An attempt asks only once, even if it loses
+   * the lease: asking again would take the request back from a repeat, or begin it anew after a repeat has withdrawn it.
+   */
   async #begin<T>(once: Once, body: Uint8Array, options: CallOptions, read: (answer: Answer) => T): Promise<T> {
-    const { first, lease, askedIn } = await petitionOnce(
+    const hasAsked = this.#shared !== null
+    this.#shared ??= await petitionOnce(
       this.#direct,
       once,
       0,
@@ -112,8 +118,8 @@ export class HandedAttempt {
         askedIn,
       }),
     )
-    this.#shared = { lease, askedIn }
-    if (askedIn === lease) return read(first)
+    const { first, lease, askedIn } = this.#shared
+    if (askedIn === lease && !hasAsked) return read(first)
     this.#placed.add(lease)
     // The caller counts the lease's time from this attempt, so the lease must be alive and start its time anew.
     await this.#renew(lease, options)

@@ -68,7 +68,8 @@ export class IdempotencyRecords {
     if (known !== undefined) {
       if (known.owner !== owner || known.fingerprint !== tag.fingerprint) return { refused: ID_REUSED }
       this.byId.set(known.id, { ...known, askedIn: number })
-      return { refused: REPEATED, decree: known.decree, answer: answerIn(known.result, operation) }
+      const { decree, askedIn, result } = known
+      return { refused: REPEATED, decree, askedIn, answer: answerIn(result, operation) }
     }
     if (!this.hasRoomFor(owner)) return { refused: NO_ROOM_FOR_RECORD }
     const answer = carryOut()
@@ -166,7 +167,10 @@ const endAfter = (reading: number): number => Math.ceil((reading + RECORD_MS) / 
 function resultOf(answer: Answer, { op }: Operation): string {
   const ok = !('ok' in answer) || answer.ok
   const result = JSON.stringify(op === 'cas' && ok ? { ...answer, value: undefined } : answer)
-  return result.length <= KEPT_RESULT_CHARS_MAX ? result : JSON.stringify({ lost: true, ok } satisfies LostAnswer)
+  if (result.length <= KEPT_RESULT_CHARS_MAX) return result
+  const [first = {}] = 'results' in answer ? answer.results : []
+  const { version }: { readonly version?: number | null } = first
+  return JSON.stringify({ lost: true, ok, version: version ?? undefined } satisfies LostAnswer)
 }
 
 function answerIn(result: string, operation: Operation): object {

@@ -181,9 +181,15 @@ export class KeyValueLaw implements Law {
     return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
-  /** Applies an operation with a tag. On an `end`, the tag names the request for a lock that is being withdrawn. */
+  /**
+   * Applies an operation with a tag. A request for a lock has one record, that of its lease. The tag on its other
+   * operations only names that request.
+   */
   private once(tag: Tag, operation: Operation, now: Moment, owner: string | null, carryOut: () => Answer): Answer {
     const { number, time } = now
+    // Another attempt may have got the lock and lost it since. A late attempt must not take it a second time.
+    if (operation.op === 'lock' || operation.op === 'share')
+      return this.leases.renewed(operation.lease) === null ? { refused: leaseEnded(operation.lease) } : carryOut()
     if (operation.op !== 'end')
       return this.records.once(
         tag,
@@ -239,7 +245,8 @@ export class KeyValueLaw implements Law {
       case 'limitPrefix':
         return this.prefixes.set(operation.prefix, operation.bytes, this.entries, leases)
       case 'lease': {
-        const refusal = this.refusalByLeaseQuota(asker, writable) ?? this.refusalForLeases(leaseBytes(asker))
+        const prefixes = writable ?? (operation.quota === undefined ? [] : [operation.quota])
+        const refusal = this.refusalByLeaseQuota(asker, prefixes) ?? this.refusalForLeases(leaseBytes(asker))
         if (refusal !== null) return refusal
         leases.grant(number, operation.ttl, asker)
         return { lease: number }
@@ -358,9 +365,14 @@ export class KeyValueLaw implements Law {
     return leases.bytes + moreBytes > MEMORY_MAX_DEFAULT ? memoryExceeded(MEMORY_MAX_DEFAULT) : null
   }
 
-  private refusalByLeaseQuota(asker: string | null, writable?: readonly string[]): Reason | null {
-    if (asker === null || writable === undefined || this.level < LOCK_QUOTAS_LEVEL) return null
+  private refusalByLeaseQuota(asker: string | null, writable: readonly string[]): Reason | null {
+    if (asker === null || this.level < LOCK_QUOTAS_LEVEL) return null
     return this.prefixes.refusalForLeases(asker, writable, this.leases.bytesOf(asker) + leaseBytes(asker))
+  }
+
+  /** @internal The prefix whose limit bounds the leases of a client that may write `writable`, if there is one. */
+  leaseQuotaOf(writable: readonly string[]): string | undefined {
+    return this.level < LOCK_QUOTAS_LEVEL ? undefined : this.prefixes.limitForLeases(writable)?.prefix
   }
 
   /** A steal is judged by its net effect, so that leaked locks can be taken over where no new one fits. */

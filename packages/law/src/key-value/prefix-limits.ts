@@ -81,11 +81,18 @@ export class PrefixLimits {
     return null
   }
 
-  /**
-   * Checks whether an account's leases may take `bytes`. A lease has no prefix, so the account's own prefixes decide:
-   * each has the smallest limit that encloses it, and the largest of those applies.
-   */
+  /** Checks whether an account's leases may take `bytes`. */
   refusalForLeases(account: string, writable: readonly string[], bytes: number): Reason | null {
+    const limit = this.limitForLeases(writable)
+    if (limit === undefined || bytes <= limit.limitBytes) return null
+    return exceeded(limit, `the leases of the account ${account}`)
+  }
+
+  /**
+   * A lease has no prefix, so its owner's prefixes decide: each has the smallest limit that encloses it, and the
+   * largest of those applies.
+   */
+  limitForLeases(writable: readonly string[]): PrefixUse | undefined {
     let largest: Counted | undefined
     for (const prefix of writable) {
       let smallest = this.innermost(prefix)
@@ -93,8 +100,7 @@ export class PrefixLimits {
         if (limit.limitBytes < (smallest?.limitBytes ?? 0)) smallest = limit
       if ((smallest?.limitBytes ?? 0) > (largest?.limitBytes ?? 0)) largest = smallest
     }
-    if (largest === undefined || bytes <= largest.limitBytes) return null
-    return exceeded(largest, `the leases of the account ${account}`)
+    return largest
   }
 
   /** Like {@link refusalFor}, for the net effect of a transaction. @param totals the usage before its first step */

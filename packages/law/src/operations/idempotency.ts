@@ -47,7 +47,9 @@ export interface Repeated extends Refusal {
   readonly refused: typeof REPEATED
   /** The decree that has carried the operation out. */
   readonly decree: number
-  /** That decree's answer, or what is left of one that was too large to keep. */
+  /** The decree of the attempt before this one. */
+  readonly askedIn: number
+  /** The first answer, or what is left of one that was too large to keep. */
   readonly answer: object | LostAnswer
 }
 
@@ -55,6 +57,8 @@ export interface LostAnswer {
   readonly lost: true
   /** Whether the conditions held. */
   readonly ok: boolean
+  /** The version in the result of a transaction's first step, if that has one. */
+  readonly version?: number | undefined
 }
 
 export const REPEATED = 'once: an earlier decree has carried this out'

@@ -1,6 +1,6 @@
 import { utf8Length } from '../encoding.js'
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '../limits.js'
-import { BAD_LEASE, type Fields, fieldsOf, isVersion, isWhole, type Reason } from './fields.js'
+import { BAD_LEASE, type Fields, fieldsOf, isKey, isVersion, isWhole, type Reason } from './fields.js'
 
 /** The JSON of leases and locks. They exist from feature level 3 on; `share`, `steal` and `free` from 4 on. */
 
@@ -8,6 +8,8 @@ import { BAD_LEASE, type Fields, fieldsOf, isVersion, isWhole, type Reason } fro
 export interface GrantLease {
   readonly op: 'lease'
   readonly ttl: number
+  /** The prefix whose limit the lease counts against. A priest adds it for an entry of its rights file. */
+  readonly quota?: string
 }
 export interface EndLease {
   readonly op: 'end'
@@ -100,10 +102,11 @@ const BAD_TOKEN = 'a "token" is a whole number from 1'
 const BAD_WAIT = '"wait" is neither true nor false'
 
 export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseOperation>): LeaseOperation | Reason {
-  const { ttl, lease, lock, permits, value, wait, token, askedIn, all } = fields
+  const { ttl, lease, lock, permits, value, wait, token, askedIn, all, quota } = fields
   if (op === 'lease') {
     const isInRange = isVersion(ttl) && ttl >= LEASE_TTL_MS_MIN && ttl <= LEASE_TTL_MS_MAX
-    return isInRange ? { op, ttl } : BAD_TTL
+    if (!isInRange) return BAD_TTL
+    return isKey(quota) ? { op, ttl, quota } : { op, ttl }
   }
   if (op === 'freeToken') {
     if (!isLock(lock)) return BAD_LOCK

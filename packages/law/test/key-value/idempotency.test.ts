@@ -43,7 +43,7 @@ test('the bytes of level 10: a tag, its answers, and its line in a snapshot', ()
   expect(textOf(body)).toBe('{"op":"put","key":"a","value":"1","once":"k_______________f_______"}')
   expect([text(body), text(body), text(withTag(putBody('a', '2'), tag('k', 'g')))]).toEqual([
     '{"version":1}',
-    '{"refused":"once: an earlier decree has carried this out","decree":1,"answer":{"version":1}}',
+    '{"refused":"once: an earlier decree has carried this out","decree":1,"askedIn":1,"answer":{"version":1}}',
     '{"refused":"once: the id belongs to another request"}',
   ])
   expect(textOf(law.snapshot()).split('\n')[1]).toBe(

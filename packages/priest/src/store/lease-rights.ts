@@ -1,4 +1,14 @@
-import { isRenewal, type KeyValueLaw, nameOfOperation, readOperation, readQuestion, renewQuestion } from '@paxon/law'
+import {
+  isRenewal,
+  type KeyValueLaw,
+  leaseBody,
+  nameOfOperation,
+  readOperation,
+  readQuestion,
+  renewQuestion,
+  tagOf,
+  withTag,
+} from '@paxon/law'
 import type { Rights } from '../rights/rights.js'
 import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
@@ -38,6 +48,22 @@ export function withoutForbiddenLeases(
     read.renew.map((lease) => (forbidden.has(lease) ? NO_LEASE : lease)),
     read.queues,
   )
+}
+
+/**
+ * Adds the quota to a request for a lease by an entry of the rights file, whose prefixes the law does not know.
+ * @returns null if the request is unchanged
+ */
+export function withLeaseQuota(
+  body: Uint8Array,
+  { account, write }: Pick<Rights, 'account' | 'write'>,
+  law: Pick<KeyValueLaw, 'leaseQuotaOf'>,
+): Uint8Array | null {
+  const quota = account === null && nameOfOperation(body) === 'lease' ? law.leaseQuotaOf(write) : undefined
+  const read = quota === undefined ? '' : readOperation(body)
+  if (typeof read === 'string' || read.op !== 'lease') return null
+  const [limited, tag] = [leaseBody(read.ttl, quota), tagOf(body)]
+  return tag === null ? limited : withTag(limited, tag)
 }
 
 /**
