@@ -144,7 +144,8 @@ export class LeaseKeeper implements Proposer {
     if (this.leases.size === 0 && !law.isUnfinished) return
     const now = this.time.now()
     const mayBeDue = !this.isNamed || now >= this.nextEndAt || law.isUnfinished
-    if (!mayBeDue || this.underWay !== null || !own.hasRoom || (!this.isNamed && own.goAboveNamed())) return
+    // Even a named ballot can be superseded while this priest presides: see `RollHistory.writeWithTtl`.
+    if (!mayBeDue || this.underWay !== null || !own.hasRoom || own.goAboveNamed()) return
     const ballot = numberOf(this.ballot)
     const leases = this.isNamed ? this.ended(now) : []
     this.proposing = new Set(leases)

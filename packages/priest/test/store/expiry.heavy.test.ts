@@ -37,17 +37,22 @@ async function emptied(since = island.clock.now()): Promise<number> {
   return island.clock.now() - since
 }
 
-test("a president whose sweeps a stalled predecessor's write has voided goes on ending keys and leases", async () => {
-  const lease = await answer(citizen.lease({ ttlMs: 1_000 }))
-  await answer(citizen.put('leased', '', { lease }))
-  const host = island.president
-  const { ballot } = host.status
+/** Makes each law take writes with a TTL for those of an earlier president. */
+function asIfOfPredecessor(): void {
   const { apply } = LawExecutor.prototype
   jest.spyOn(LawExecutor.prototype, 'apply').mockImplementation(function (this: LawExecutor, number, decree) {
     const write = decodeEnvelope(decree)
     const hasTtl = write?.kind === 'decree' && write.ballot !== undefined
     return apply.call(this, number, hasTtl ? encodeEnvelope({ ...write, ballot: [1, 'a', 1] }) : decree)
   })
+}
+
+test("a president whose sweeps a stalled predecessor's write has voided goes on ending keys and leases", async () => {
+  const lease = await answer(citizen.lease({ ttlMs: 1_000 }))
+  await answer(citizen.put('leased', '', { lease }))
+  const host = island.president
+  const { ballot } = host.status
+  asIfOfPredecessor()
   const sentAt = island.clock.now()
   await answer(citizen.put('k', '', { ttlMs: 2_000 }))
   await island.until(() => host.status.store?.keys === 1)
@@ -56,6 +61,17 @@ test("a president whose sweeps a stalled predecessor's write has voided goes on 
   expect([lease.signal.aborted, host.status.ballot === ballot]).toEqual([false, false])
   citizen.close()
   await emptied()
+})
+
+test("leases still end after a stalled predecessor's write that leaves no key with a TTL", async () => {
+  const lease = await answer(citizen.lease({ ttlMs: 1_000 }))
+  await answer(citizen.put('leased', '', { lease }))
+  asIfOfPredecessor()
+  await answer(citizen.transact({ if: [{ key: 'k', version: 1 }], then: [{ put: 'k', value: '', ttlMs: 2_000 }] }))
+  const host = island.president
+  citizen.close()
+  await island.pass(2_500)
+  expect(host.status.store?.keys).toBe(0)
 })
 
 test('a write names its ballot also if its TTL is spelled with an escape', async () => {
