@@ -177,20 +177,33 @@ test('at level 9 a priest refuses a list of numbers, which its law would ignore'
   expect(await raw.reply(9)).toMatchObject({ type: 'error', outcome: 'none' })
 })
 
-test('an account over its limit has only so many voidings in flight', async () => {
-  const island = await RightsIsland.with({})
-  const admin = island.as('shared', island.president)
-  const { secret } = await settled(island, admin.accounts.add('billing', { write: ['billing/'], rate: 1 }))
-  const raw = island.rawWith(secret, island.president)
-  const session = await raw.session()
-  const ids = many(100, (i) => 100 + i)
-  const body = voidingBody([2])
-  raw.say(...ids.map((id) => ({ type: 'petition', id, session, seq: 0, acked: 0, left: 1_000, body }) as const))
-  await island.pass(100)
-  const answered = ids.filter((id) => raw.repliesTo(id)[0]?.type === 'answer')
-  expect(answered.length).toBeGreaterThanOrEqual(16)
-  expect(answered.length).toBeLessThanOrEqual(17)
-  island.closeCitizens()
+describe('an account over its limit', () => {
+  /** Sends `count` voidings of `length` numbers every 10 ms, and returns how many have become decrees. */
+  async function passedOf(rounds: number, count: number, length: number): Promise<number> {
+    const island = await RightsIsland.with({})
+    const admin = island.as('shared', island.president)
+    const { secret } = await settled(island, admin.accounts.add('billing', { write: ['billing/'], bandwidth: 1 }))
+    await settled(island, island.as('', island.president, { secret }).put('billing/large', 'x'.repeat(1_000)))
+    const raw = island.rawWith(secret, island.president)
+    const [session, body] = [await raw.session(), voidingBody(many(length, (i) => i + 1))]
+    const ids: number[] = []
+    for (let round = 0; round < rounds; round++) {
+      ids.push(...many(count, () => raw.ask({ type: 'petition', session, seq: 0, acked: 0, left: 1_000, body })))
+      await island.pass(10)
+    }
+    await island.pass(100)
+    island.closeCitizens()
+    return ids.filter((id) => raw.repliesTo(id)[0]?.type === 'answer').length
+  }
+
+  test('voids the writes of a hundred clients at once', async () => {
+    expect(await passedOf(1, 100, 1)).toBe(100)
+  })
+
+  test('cannot fill the ledgers with voidings', async () => {
+    expect(8_000 * (await passedOf(100, 10, 1_000))).toBeLessThan(100_000)
+    expect(await passedOf(100, 10, 1)).toBeLessThan(450)
+  })
 })
 
 test('pending calls are limited in bytes, and a release is not', async () => {

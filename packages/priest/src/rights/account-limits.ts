@@ -24,10 +24,12 @@ export interface AccountLimitsOptions {
 const SPARE_SESSION_MS = 1_000
 
 /**
- * Petitions that void uncertain writes are exempt from the rate limit, since reads and releases wait for them. A client
- * has one in flight. An account may have this many, so that it cannot flood the parliament with them.
+ * Petitions that void uncertain writes are exempt from the rate limit, since reads and releases wait for them. Beyond
+ * its limit, an account may send this many a second, so that it cannot fill the ledgers with them.
  */
-const SPARE_VOIDINGS_MAX = 16
+const SPARE_VOIDINGS = 200
+/** A voiding counts once more for each this many bytes of its list. */
+const VOIDING_BYTES = 128
 
 /** A token bucket that holds one second's allowance and may go negative. */
 class Bucket {
@@ -58,7 +60,7 @@ class Use {
   /** Requests to release a lock or lease that were let through despite the rate limit, keyed by that lock or lease. */
   readonly releases = new Map<string, LimitedRequest>()
   /** The voiding petitions that were let through despite the rate limit. */
-  voidings: LimitedRequest[] = []
+  readonly voidings = new Bucket()
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
 
@@ -88,12 +90,9 @@ export class AccountLimits {
     const use = this.uses.get(name) ?? this.newUse(name, accounts)
     const now = this.options.clock.now()
     const [isTooOften, isTooMuch] = [use.writes.isEmpty(rate, now), use.bytes.isEmpty(bandwidth, now)]
-    if (isVoiding && (isTooOften || isTooMuch)) {
-      use.voidings = use.voidings.filter(({ done }) => !done)
-      if (use.voidings.length < SPARE_VOIDINGS_MAX) {
-        use.voidings.push(request)
-        return null
-      }
+    if (isVoiding && (isTooOften || isTooMuch) && !use.voidings.isEmpty(SPARE_VOIDINGS, now)) {
+      use.voidings.take(1 + (message.body?.length ?? 0) / VOIDING_BYTES)
+      return null
     }
     if ((isTooOften || isTooMuch) && !this.isSpared(request, account, use, now))
       return new ParliamentError(
