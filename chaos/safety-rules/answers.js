@@ -82,6 +82,11 @@ export const ANSWERS = [
     test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'writes that share a key keep their order'],
   },
   {
+    name: 'overtaking-unasked',
+    edit: ['packages/priest/src/requests/key-turns.ts', 'own.parked.has(asked.session)', 'false'],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a turn that nobody has asked for'],
+  },
+  {
     name: 'release-before-parked-write',
     edit: ['packages/priest/src/requests/key-turns.ts', 'mayBeRelease(asked.body) || ', ''],
     test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a release neither waits nor overtakes'],

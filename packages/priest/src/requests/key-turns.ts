@@ -120,6 +120,11 @@ export class KeyTurns {
         : this.byId.get(idOf(write, asked.turn))
     const isCommit = own?.phase.is === 'granted' || own?.phase.is === 'unasked'
     if (isCommit) this.losses.delete(asked.session)
+    // Only a call that has asked for its turn may overtake its session's parked writes, since it began before them.
+    if (own?.phase.is === 'unasked' && own.parked.has(asked.session)) {
+      this.end(own)
+      return this.parks(write)
+    }
     const turns = [...this.turnsBefore(write, asked.session)].filter((turn) => !isCommit || turn !== own)
     if (isCommit && turns.length === 0) own.phase = { is: 'committing', commit: write }
     else if (isCommit) this.end(own)

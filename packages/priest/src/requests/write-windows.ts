@@ -19,6 +19,15 @@ const READER_MS = 1_000
  * network may have become slower.
  */
 const PERIOD_MS = 2_000
+/** A full window of forwarded writes is taken to be parked after this many ms, plus twice the lowest write latency. */
+const PARKED_AFTER_MS = 100
+
+/** A client's writes in flight that were sent from `since` to `sentAt`. */
+interface Window {
+  bytes: number
+  readonly since: number
+  sentAt: number
+}
 
 /**
  * Limits each client's writes in flight while other clients read. A linearizable read queues behind all writes in
@@ -28,7 +37,7 @@ const PERIOD_MS = 2_000
  * So the limit grows with the lowest recent write latency.
  */
 export class WriteWindows {
-  private readonly underWay = new Map<Client, number>()
+  private readonly underWay = new Map<Client, Window>()
   private quickest = {
     since: Number.NEGATIVE_INFINITY,
     ms: Number.POSITIVE_INFINITY,
@@ -47,15 +56,35 @@ export class WriteWindows {
 
   isFullFor({ client }: PendingRequest, now: number): boolean {
     if (now - (client === this.reader ? this.otherReadAt : this.readAt) > READER_MS) return false
-    const quickestMs = Math.min(this.quickest.ms, this.quickest.msBefore)
-    return (this.underWay.get(client) ?? 0) >= WRITE_WINDOW_BYTES * Math.max(1, quickestMs / WINDOW_MS)
+    return (this.underWay.get(client)?.bytes ?? 0) >= WRITE_WINDOW_BYTES * Math.max(1, this.quickestMs / WINDOW_MS)
+  }
+
+  /**
+   * For a follower, which cannot tell that the president has parked writes for a turn. Those block no read, and must
+   * not hold back their client's releases and other keys. So writes stop counting once a full window stands still.
+   * @returns when to ask again; null if the request may be forwarded now
+   */
+  holdsUntil(request: PendingRequest, now: number): number | null {
+    const window = this.underWay.get(request.client)
+    if (window === undefined || !this.isFullFor(request, now)) return null
+    const parkedAt = window.sentAt + PARKED_AFTER_MS + 2 * this.quickestMs
+    if (now < parkedAt) return parkedAt
+    this.underWay.delete(request.client)
+    return null
+  }
+
+  private get quickestMs(): number {
+    return Math.min(this.quickest.ms, this.quickest.msBefore)
   }
 
   /** @param sign 1 when the request is sent, -1 when it has finished */
-  count({ client, bytes, message }: PendingRequest, sign: 1 | -1): void {
+  count({ client, bytes, message, sentAt }: PendingRequest, sign: 1 | -1): void {
     if (!becomesDecree(message)) return
-    const total = (this.underWay.get(client) ?? 0) + sign * (bytes + WRITE_BYTES)
-    if (total > 0) this.underWay.set(client, total)
+    const window = this.underWay.get(client) ?? { bytes: 0, since: sentAt, sentAt }
+    if (sentAt < window.since) return
+    window.bytes += sign * (bytes + WRITE_BYTES)
+    window.sentAt = Math.max(window.sentAt, sentAt)
+    if (window.bytes > 0) this.underWay.set(client, window)
     else this.underWay.delete(client)
   }
 

@@ -104,6 +104,37 @@ test("a session's writes that share a key keep their order", async () => {
   expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
 })
 
+test("a turn that nobody has asked for does not reorder its session's writes", async () => {
+  const [holder, other] = [await caller(), await caller('writer')]
+  const putIf = (version: number, value: string) =>
+    other.send(attachedTransaction({ if: [{ key: 'k', version }], then: [], else: [{ put: 'k', value }] }))
+  for (let lost = 0; lost < 3; lost++) {
+    holder.ask(['k'])
+    await moment()
+    putIf(1, 'lost')
+    await moment()
+    holder.put('k', '', { turn: 1 })
+    await moment()
+  }
+  const [first, second] = [other.put('k', 'first'), putIf(1, 'second')]
+  await island.pass(500)
+  expect(decreeOf(first)).toBeLessThan(decreeOf(second))
+})
+
+test('a key whose write has waited for a turn expires in time', async () => {
+  await island.pass(10_000)
+  const { holder, other } = await inTurn()
+  const citizen = island.as('shared', island.follower)
+  other.send(attachedTransaction({ then: [{ put: 'k', value: 'brief', ttlMs: 1_000 }] }))
+  await moment()
+  holder.put('k', '', { turn: 1 })
+  await island.pass(900)
+  expect(await settled(island, citizen.get('k'))).toMatchObject({ value: 'brief' })
+  await island.pass(400)
+  expect(await settled(island, citizen.get('k'))).toMatchObject({ value: null })
+  citizen.close()
+})
+
 test("a release neither waits nor overtakes its session's parked write", async () => {
   const { other } = await inTurn()
   const [write, release] = [other.put('k', ''), other.send(endBody(99))]
@@ -151,6 +182,21 @@ test("a parked write does not fill its session's window for other keys", async (
   for (let i = 0; i < 900; i++) other.put('j', '')
   await island.pass(100)
   expect(write()?.type).toBe('answer')
+})
+
+test("parked writes that fill their client's window at a follower hold back no other key and no release", async () => {
+  const { holder, other } = await inTurn({ ms: 1_000 })
+  holder.get('j')
+  const write = other.put('k', 'x'.repeat(140_000))
+  await moment()
+  const free = other.put('j', '')
+  await island.until(() => free() !== undefined, 200)
+  const second = other.put('k', 'x'.repeat(140_000))
+  await moment()
+  expect([write(), second()]).toEqual([undefined, undefined])
+  const release = other.send(endBody(99))
+  await island.until(() => release() !== undefined, 200)
+  expect(decreeOf(second)).toBeLessThan(decreeOf(release))
 })
 
 test('the caller that has waited longest is next, and a waiting one is told so in half its time', async () => {
