@@ -66,8 +66,6 @@ export class Consumer {
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number; readonly contender: Contender } | null = null
-  /** The plain gets of the handler's runs since the last commit, and how many changes the last run had. */
-  #uncommitted: { readonly plainReads: PlainReads; readonly changes: number } | null = null
 
   constructor(job: Job, term: Term) {
     this.#job = job
@@ -187,7 +185,7 @@ export class Consumer {
       from < to ? `decrees ${from} to ${to}` : `decree ${from}`,
     )
     const { tx } = transaction
-    const plainReads = this.#plainReadsFor(changes.length)
+    const plainReads = this.#plainReads()
     let time = null as number | null
     const handler = async () => {
       const begunAt = clock.now()
@@ -221,21 +219,18 @@ export class Consumer {
     }
   }
 
-  /**
-   * Returns the tracker of plain gets for a run of the handler. The gets of a failed run go on counting, unless the
-   * batch has shrunk: they may then have been made for changes that this run does not have.
-   */
-  #plainReadsFor(changes: number): PlainReads {
-    const last = this.#uncommitted
-    const plainReads = last && last.changes <= changes ? last.plainReads : new PlainReads(this.#term.parts, 'consume')
-    this.#uncommitted = { plainReads, changes }
-    return plainReads
+  /** Returns the tracker of plain gets. Those of a failed run go on counting, since a cache may have kept them. */
+  #plainReads(): PlainReads {
+    const [job, cursor] = [this.#job, this.#stored.text]
+    if (job.uncommitted?.cursor !== cursor)
+      job.uncommitted = { cursor, plainReads: new PlainReads(this.#term.parts, 'consume') }
+    return job.uncommitted.plainReads
   }
 
   #passed(first: Change, batch: Batch, load: Load, caught: unknown): void {
     const { changes } = batch
     this.#job.size.passed(changes, load)
-    this.#conflict = this.#job.thrown = this.#uncommitted = null
+    this.#conflict = this.#job.thrown = this.#job.uncommitted = null
     if (this.#suspects !== null) this.#suspects.left -= changes.length
     if (this.#suspects?.left === 0) this.#suspects = null
     if (caught !== null)

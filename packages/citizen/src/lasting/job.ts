@@ -2,6 +2,7 @@ import type { KeyChange } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
 import type { Tx } from '../keys/attempt.js'
 import type { Entry } from '../keys/list.js'
+import type { PlainReads } from '../keys/plain-reads.js'
 import type { HeldLock } from '../locks/held-lock.js'
 import type { Watched } from '../watches/watch.js'
 import { BatchSizes } from './batch-size.js'
@@ -34,6 +35,8 @@ export class Job {
   late: { readonly cursor: string | null; readonly attempts: number } | null = null
   /** When the handler first threw on the change after `cursor`, and how often. */
   thrown: { readonly cursor: string | null; readonly since: number; readonly times: number } | null = null
+  /** The plain gets of the handler's runs on the changes after `cursor`. */
+  uncommitted: { readonly cursor: string | null; readonly plainReads: PlainReads } | null = null
   readonly #stop = new AbortController()
   /** Aborts on `stop`. */
   readonly signal: AbortSignal = this.#stop.signal

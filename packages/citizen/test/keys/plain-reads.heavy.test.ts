@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Citizen, Tx } from '@paxon/citizen'
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.js'
 
@@ -257,6 +258,27 @@ describe('in consume', () => {
     let cached: ReturnType<Citizen['get']> | undefined
     const ended = await consumeBesideRival((ada) => (cached ??= ada.get('k')))
     expect(ended).toMatchObject({ runs: 2, value: 'bob', error: REFUSED })
+  })
+
+  test.each([
+    ['is divided', new Error('a bad change')],
+    ['begins again', new ParliamentError('UNREACHABLE', 'an outage')],
+  ])('a cached get is checked also after the failed batch %s', async (_, failure) => {
+    const { island, ada, bob, soon, read } = await twoPrograms()
+    let cached: Awaited<ReturnType<Citizen['get']>> | undefined
+    const handle = async (_: unknown, tx: Tx) => {
+      if (cached !== undefined) return tx.put('k', `after ${cached.value}`)
+      cached = await ada.get('k')
+      await bob.put('k', 'bob')
+      throw failure
+    }
+    const consuming = ada.consume('c', { prefix: 'o/' }, handle, { onError() {} })
+    const ended = consuming.catch((error) => error)
+    await soon(Promise.resolve(consuming.ready))
+    await soon(bob.transact({ then: ['o/1', 'o/2'].map((put) => ({ put, value: '' })) }))
+    await island.pass(3_000)
+    expect(await read('k')).toBe('bob')
+    expect(await soon(ended)).toMatchObject(REFUSED)
   })
 
   test('the storage is off while no handler runs', async () => {
