@@ -48,6 +48,8 @@ interface Turn {
 
 /** How the requests go on that `KeyTurns` lets go. */
 export interface TurnExits {
+  /** Whether the rate limit of the read's account allows a turn. If not, the read is an ordinary one. */
+  admits(read: PendingRequest): boolean
   propose(write: PendingRequest): void
   answer(read: PendingRequest): void
   /** For a read that this priest cannot answer, because it has resigned. */
@@ -99,6 +101,7 @@ export class KeyTurns {
     const former = this.byId.get(id)
     if (former !== undefined) this.end(former)
     if (keys.length === 0 || !this.options.store?.bodyRule || !this.hasRoomFor(read)) return false
+    if (!this.exits.admits(read)) return false
     const since = read.deadline - read.message.left - waitedMs
     const times = { ms, since, begunAt: 0, endsAt: halfTimeOf(read) }
     const turn: Turn = { id, read, keys, ...times, phase: { is: 'waiting' }, losers: new Set(), parked: new Map() }

@@ -61,6 +61,7 @@ class Use {
   readonly releases = new Map<string, LimitedRequest>()
   /** The voiding petitions that were let through despite the rate limit. */
   readonly voidings = new Bucket()
+  readonly turns = new Bucket()
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
 
@@ -107,6 +108,20 @@ export class AccountLimits {
     use.writes.take(1)
     use.bytes.take(message.body?.length ?? 0)
     return null
+  }
+
+  /**
+   * Counts a request for a turn at keys. A turn delays others even if no write follows, so an account gets only as many
+   * as it may write. @returns whether it may have this one
+   */
+  admitsTurn({ stamp }: LimitedRequest): boolean {
+    const accounts = this.options.accounts()
+    const account = stamp === undefined ? undefined : accounts.withVersion(stamp)
+    if (account === undefined || account.rate === null) return true
+    const { turns } = this.uses.get(account.name) ?? this.newUse(account.name, accounts)
+    if (turns.isEmpty(account.rate, this.options.clock.now())) return false
+    turns.take(1)
+    return true
   }
 
   private newUse(name: string, accounts: Accounts): Use {

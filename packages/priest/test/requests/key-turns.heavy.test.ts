@@ -239,6 +239,21 @@ test('a client with too many turns gets no more, and others still do', async () 
   expect([all.map(turnOf).filter((turn) => turn === 'not offered').length, turnOf(asked)]).toEqual([1, GRANTED])
 })
 
+test('an account gets no more turns a second than it may write', async () => {
+  const admin = island.as('shared', island.president)
+  const { secret } = await settled(island, admin.accounts.add('billing', { write: [''], rate: 2 }))
+  const raw = island.rawWith(secret, island.president)
+  await raw.session()
+  const body = attachedQuestion({ op: 'get', key: 'k' })
+  const ids = [1, 2, 3, 4].map((id) => {
+    const turn = { id, keys: [`k${id}`], ms: 500, waitedMs: 0 }
+    return raw.ask({ type: 'inquiry', level: 'linearizable', seen: 0, left: 4_000, body, turn })
+  })
+  await moment()
+  expect(ids.map((id) => turnOf(() => raw.repliesTo(id)[0]))).toEqual([GRANTED, GRANTED, 'not offered', 'not offered'])
+  admin.close()
+})
+
 test('held requests go on to the next president', async () => {
   const { president, follower } = island
   const [holder, other] = [await caller(), await caller('writer', president)]
