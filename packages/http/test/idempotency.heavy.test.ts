@@ -1,4 +1,4 @@
-import { KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
+import { attachedQuestion, KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
 import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.js'
@@ -477,4 +477,18 @@ test('a priest lists the addresses of all, also without a majority', async () =>
   cutOff('beta')
   const { priests } = (await ask('beta', 'GET /v1/priests', '')).json
   expect(priests).toEqual(expect.arrayContaining(NAMES.map((name) => ({ name, url: `http://${name}:4701` }))))
+})
+
+test('a write and its repeat that both wait for a turn count once', async () => {
+  const { island, send, done, citizen } = await setUp()
+  const raw = island.greeting('alpha')
+  await raw.session()
+  const [body, turn] = [attachedQuestion({ op: 'get', key: 'n' }), { id: 1, keys: ['n'], ms: 300, waitedMs: 0 }]
+  raw.ask({ type: 'inquiry', level: 'linearizable', seen: 0, left: 4_000, body, turn })
+  await island.pass(30)
+  const replies = NAMES.map((at) => send(at, 'POST /v1/increment', { key: 'n' }, 'once').reply)
+  await island.pass(100)
+  expect(await done(citizen.get('n'))).toMatchObject({ value: null })
+  expect((await done(Promise.all(replies))).map(({ json }) => json.value)).toEqual([1, 1, 1])
+  expect(await done(citizen.get('n'))).toMatchObject({ value: '1' })
 })

@@ -155,6 +155,23 @@ test.each([
   expect(write()?.type).toBe('answer')
 })
 
+test('a parked write that its client gives up is voided at once, and an older one still passes', async () => {
+  const citizen = island.as('writer', island.follower)
+  await settled(island, citizen.put('j', ''))
+  await inTurn({ ms: 1_000 })
+  const aborting = new AbortController()
+  const older = citizen.put('k', 'older')
+  const uncertain = citizen.put('k', 'uncertain', { signal: aborting.signal }).catch(({ outcome }) => outcome)
+  await moment()
+  aborting.abort()
+  expect(await uncertain).toBe('unknown')
+  expect(await settled(island, citizen.get('k'), 50)).toMatchObject({ value: null })
+  await settled(island, older)
+  await moment()
+  expect(await settled(island, citizen.get('k'))).toMatchObject({ value: 'older' })
+  citizen.close()
+})
+
 test('a turn ends when it is given back, but not by another owner', async () => {
   const { holder, other } = await inTurn()
   const write = other.put('k', '', { turn: 1 })
