@@ -134,7 +134,7 @@ export const ANSWERS = [
   {
     name: 'overtaken-attempt-withdraws',
     edit: ['packages/http/src/idempotency.ts', 'refusal.askedIn <= this.arrivedAfter', 'true'],
-    test: ['packages/http/test/idempotency.heavy.test.ts', 'frozen before it has asked'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'times out, and its repeat stays first'],
   },
   {
     name: 'late-attempt-locks-again',

@@ -26,7 +26,7 @@ interface IdempotencyRecord extends Tag {
 }
 
 /** The memory of a record without its result, as measured in V8. */
-const RECORD_BYTES = 200
+const RECORD_BYTES = 250
 /** Expiry times are rounded up to this, so that a steady stream of records needs one sweep a second. */
 const STEP_MS = 1_000
 /** The most records that one sweep looks at. */
