@@ -162,7 +162,7 @@ class Lock:
             except BaseException as error:  # Such as KeyboardInterrupt. Hanging up would leave our place for a TTL.
                 if not isinstance(error, Unavailable):
                     with contextlib.suppress(Refused, Unavailable):
-                        self._release(self._acquire(key, 0))
+                        self._release(self._until(time.monotonic() + self.pause, lambda: self._acquire(key, 0)))
                 raise
 
     def _acquire(self, key, end):

@@ -118,6 +118,19 @@ if (spawnSync('python3', ['--version']).status === 0) {
     expect(await status()).toMatchObject({ waiting: [] })
   })
 
+  test('an interrupted job asks again if its withdrawal gets 504', async () => {
+    await island.call('lock', { name, ttlMs: 600_000 })
+    const wait: Fault = (_, forward) => forward().catch(() => {})
+    const job = `
+import signal
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+signal.setitimer(signal.ITIMER_REAL, 1)
+with lock(): pass`
+    const ran = runJob({ lock: [wait, (response) => response.writeHead(504).end()] }, 15, job)
+    await expect(ran).rejects.toMatchObject({ stderr: expect.stringContaining('KeyboardInterrupt') })
+    expect(await status()).toMatchObject({ waiting: [] })
+  })
+
   test('a job says that the feature level is too low', async () => {
     const held = await HttpIsland.start({ priest: { holdLevel: 9 } })
     const job = `sys.argv[1] = "${held.url}"\nwith lock(): pass`
