@@ -430,6 +430,23 @@ describe('a lease or a lock', () => {
     expect(await done(asking)).toMatchObject(refused(504, 'OUTCOME_UNKNOWN', /may still/, 'unknown'))
   })
 
+  test('a repeat that is cut off just after it has found its lease does not say that nothing happened', async () => {
+    const { island, send, done, cutOff } = await behindAda()
+    const { follower, president } = island
+    const request = { ...BOB, ttlMs: 60_000, waitMs: 2_000 }
+    const first = send(president.name, 'POST /v1/lock', request, 'k')
+    await island.pass(200)
+    first.hangUp()
+    await done(send(follower.name, 'PUT /v1/keys/a', 'opens the session').reply)
+    island.delayMs = () => 40
+    const { applied } = president.status
+    const again = send(follower.name, 'POST /v1/lock', request, 'k').reply
+    await island.until(() => president.status.applied > applied)
+    await island.pass(60)
+    cutOff(follower.name)
+    expect(await done(again)).toMatchObject(refused(504, 'OUTCOME_UNKNOWN', /may still/, 'unknown'))
+  })
+
   test('a priest that leaves keeps the place for a repeat, and says so', async () => {
     const { island, send, done, state } = await behindAda()
     const { follower } = island

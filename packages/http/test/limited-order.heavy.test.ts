@@ -36,6 +36,20 @@ test('writes whose callers stay pass in their order, at the full rate', async ()
   expect(island.clock.now() - startedAt).toBeLessThan(3_600)
 })
 
+test('a write that arrives between two refusals does not overtake those that wait', async () => {
+  const { count } = await limitedTo({ rate: 100 })
+  const burst = many(101, () => count())
+  await island.pass(60)
+  const steady = []
+  for (let i = 0; i < 50; i++) {
+    steady.push(count())
+    await island.pass(5)
+  }
+  await repliesTo(burst)
+  const values = (await repliesTo(steady)).map(({ json }): number => json.value)
+  expect([values, Math.max(...values)]).toEqual([values.toSorted((a, b) => a - b), 151])
+})
+
 test('the oldest write leaves its turn to a new one, so that few pass while their callers leave', async () => {
   const { count, stored } = await limitedTo({ rate: 10 })
   let heard = 0

@@ -3,6 +3,7 @@ import { readHeader, readLedger } from '@paxon/ledger'
 import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
 import type { Host } from '../../../testing/priest/host.js'
 import { Island } from '../../../testing/priest/island.js'
+import { TestPeer } from '../../../testing/priest/test-peer.js'
 
 /** A parliament whose feature level is too low to be served is raised first, by a majority. */
 
@@ -91,6 +92,15 @@ test('a ledger locks out older releases before its priest votes for the raise', 
   await island.pass(200)
   const pages = [...alpha.copy().values()].map((bytes) => readHeader(Buffer.from(bytes))?.format ?? 0)
   expect([alpha.status.level, Math.max(...pages)]).toEqual([1, LIVE_LEVEL])
+})
+
+test('a priest below the level offers its peers no version below it, so an older release cannot vote', async () => {
+  const island = await stored(1)
+  const [alpha] = hostsOf(island)
+  void alpha.start()
+  await island.pass(200)
+  const { versions } = await new TestPeer(island).hello()
+  expect([alpha.status.level, versions]).toEqual([1, [LIVE_LEVEL, LATEST_LEVEL]])
 })
 
 test.each(['alpha', 'beta'])('the raise survives a loss of power at each step of the disk of %s', async (name) => {

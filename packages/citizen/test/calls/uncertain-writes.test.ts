@@ -126,6 +126,17 @@ describe.each([9, 10])('at level %i', (level) => {
     expect(hasPassed()).toBe(false)
   })
 
+  test('a write behind an open one is settled, although the oldest of all has failed last', async () => {
+    const { world, citizen, deliver, fail, hasPassed } = setUp(level)
+    const oldest = citizen.put('other', 'uncertain', { deadlineMs: 500 })
+    await fail()
+    expect(await failure(world, oldest)).toEqual(UNKNOWN)
+    world.after(200, () => deliver('older'))
+    await world.until(citizen.put('order', 'shipped'))
+    deliver('uncertain')
+    expect(hasPassed()).toBe(false)
+  })
+
   test('a voiding settles no write that has failed since it began', async () => {
     const { world, citizen, deliver, failAlone, refuseVoidings, hasPassed } = setUp(level)
     await failAlone()

@@ -99,6 +99,15 @@ describe('a new account with the name of a removed one', () => {
   })
 })
 
+test("a removal ends all of the account's sessions", () => {
+  const { set, open } = parliament()
+  set('worker', ['billing/'])
+  const sessions = [open('worker'), open('worker'), open('worker')]
+  set('worker', null)
+  set('worker', ['billing/'])
+  expect(sessions.map(({ ask }) => ask(putBody('billing/a', '1')))).toEqual(['ended', 'ended', 'ended'])
+})
+
 test('a removal changes neither the sessions and leases of others, nor a snapshot in progress', () => {
   const { law, executor, set, open, reload } = parliament()
   for (const name of ['shop', 'worker']) set(name, [`${name}/`])
@@ -188,6 +197,14 @@ describe('the quota of a prefix', () => {
     team.lock('a/1', lease)
     operator.ask(limitPrefixBody('a', 700))
     expect(team.lock('a/2', lease)).toEqual(refusal('a', 700, 'its locks'))
+  })
+
+  test('counts the locks of an inner prefix with a quota of its own, as they come and go', () => {
+    const { team, lease, operator } = limited()
+    operator.ask(limitPrefixBody('a/b/', 9_000))
+    expect(['a/b/1', 'a/b/2', 'a/b/3'].map((name) => team.lock(name, lease))).toEqual([GRANTED, GRANTED, NO_LOCK])
+    team.ask(unlockBody('a/b/1', lease))
+    expect(team.lock('a/1', lease)).toEqual(GRANTED)
   })
 
   test('bounds the leases of each account that writes there, and of nobody else', () => {

@@ -92,6 +92,19 @@ test('a state is not kept any more when 32 MiB of it were replaced or deleted', 
   expect(copies.ask(PAGE, number)).toBeNull()
 })
 
+test('a state that has outlived an older one is still dropped at its own 32 MiB', () => {
+  const { copies, put, keep } = setUp()
+  const keys = Array.from({ length: 60 }, (_, i) => `k${i}`)
+  for (const key of keys) put(key, 'x'.repeat(1024 * 1024))
+  const numbers: number[] = []
+  const kept = [0, 20, 40].map((from) => {
+    numbers.push(keep())
+    for (const key of keys.slice(from, from + 20)) put(key)
+    return numbers.filter((number) => copies.ask(PAGE, number) !== null)
+  })
+  expect(kept).toEqual(numbers.map((number) => [number]))
+})
+
 test('a kept state does not say that a lock is free: it has none', () => {
   const { copies, keep } = setUp()
   expect(copies.ask(lockQuestion('l'), keep())).toBeNull()

@@ -135,6 +135,14 @@ test('a key whose write has waited for a turn expires in time', async () => {
   citizen.close()
 })
 
+test("a session's write does not overtake its parked deletion of a prefix, which would then remove it", async () => {
+  const { other } = await inTurn({ ms: 100 })
+  const deletion = other.send(attachedTransaction({ then: [{ deletePrefix: 'k' }] }))
+  const write = other.put('k/new', '')
+  await island.pass(200)
+  expect(decreeOf(deletion)).toBeLessThan(decreeOf(write))
+})
+
 test("a release neither waits nor overtakes its session's parked write", async () => {
   const { other } = await inTurn()
   const [write, release] = [other.put('k', ''), other.send(endBody(99))]

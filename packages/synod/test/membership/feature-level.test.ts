@@ -62,6 +62,14 @@ test('what a peer answered before it connected again does not count: it may run 
   expect(level.without(2)).toEqual([GAMMA.name])
 })
 
+test('below the least level a president takes no petition, not even before its ballot has passed a decree', () => {
+  const chamber = new Chamber({ leastLevel: 2, latestLevel: 2 })
+  chamber.preside('alpha', ['beta'])
+  expect([chamber.level('alpha'), chamber.core('alpha').petitionRoom]).toEqual([1, 0])
+  expect(chamber.live(10_000, chanceOf(1), () => chamber.core('alpha').petitionRoom > 0)).toBe(true)
+  expect(chamber.level('alpha')).toBe(2)
+})
+
 test('a new president takes petitions only once its law has carried out a raise that it is bound to', () => {
   const chamber = new Chamber({ latestLevel: 2 })
   chamber.preside('alpha', ['beta', 'gamma'])

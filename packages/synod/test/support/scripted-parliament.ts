@@ -58,6 +58,8 @@ export interface ScriptedOptions {
   readonly slowLaw?: boolean
   /** The highest feature level that the programs support; the parliament begins at 1. Default: 1. */
   readonly latestLevel?: number
+  /** The level that must be reached before any petition is proposed. Default: none. */
+  readonly leastLevel?: number
   /** A president carries out the change of the roll that a decree `want` asks for. */
   readonly changesRoll?: boolean
   /** The priests that are marked as a last resort. */
@@ -420,7 +422,7 @@ export class ScriptedParliament {
       rolls,
       encodeReadmission: readmission,
       ...(this.options.changesRoll === true ? { rollChanges: { plan: law.plan, encode: rollStep } } : {}),
-      featureLevel: { now: law.level, latest, encodeRaise: raise },
+      featureLevel: { now: law.level, least: this.options.leastLevel ?? 0, latest, encodeRaise: raise },
       now: this.now,
       timing: this.timing,
       isLastResort: this.options.lastResorts?.includes(name) === true,
