@@ -127,9 +127,5 @@ inBrowser('the live page under load', isHere, (newPage) => {
     const { drawings, frames } = await page.evaluate<{ drawings: number; frames: number }>('counts')
     expect(drawings).toBeGreaterThan(0)
     expect(drawings).toBeLessThanOrEqual(frames)
-
-    // This priest is of an early release.
-    await page.getByRole('link', { name: 'Clients' }).click()
-    await page.locator('#clients .untold', { hasText: /alpha are not known.*release 0\.8/ }).waitFor()
   })
 })

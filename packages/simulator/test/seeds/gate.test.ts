@@ -4,7 +4,7 @@ import { drawsDuels } from '../../src/faults/duels.js'
 import { drawPlan, type Plan } from '../../src/index.js'
 import { RARE_CASES, type RareCase } from '../../src/rare-cases.js'
 import { drawsDeploys } from '../../src/world/deploys.js'
-import { PROGRAMS, seedsOf, WHOLE } from './gate-seeds.js'
+import { CORRUPTED, PROGRAMS, type Seeds, seedsOf, WHOLE } from './gate-seeds.js'
 
 /** The seeds take a few minutes of one processor. The command itself ends a seed that stands still. */
 const RUN_MS = 1_800_000
@@ -17,7 +17,7 @@ jest.setTimeout(2 * RUN_MS)
 const TOO_RARE: RareCase = 'B3 applies after a change of the roll'
 
 /** The built command is quicker than the sources under jest, and uses all processors. */
-async function reachedBy({ seed, seeds }: typeof WHOLE | typeof PROGRAMS, ...flags: string[]) {
+async function reachedBy({ seed, seeds }: Seeds, ...flags: string[]) {
   const words = ['simulate', '--seed', `${seed}`, '--seeds', `${seeds}`, '--json', ...flags]
   const command = new Process([process.execPath, PROGRAM, ...words])
   const code = await command.end(RUN_MS)
@@ -28,7 +28,7 @@ async function reachedBy({ seed, seeds }: typeof WHOLE | typeof PROGRAMS, ...fla
 }
 
 test("the gate's seeds are clean, and reach each rare case", async () => {
-  const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs')]
+  const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs'), await reachedBy(CORRUPTED)]
   const missed = RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))
   expect(missed.filter((name) => name !== TOO_RARE)).toEqual([])
 })
