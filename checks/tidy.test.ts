@@ -58,6 +58,8 @@ describe('each rule finds its violations:', () => {
     [OF_THE_PAST, 'docs/a.md', 'Priests of 0.13.0 lack it.'],
     [OF_THE_PAST, 'docs/a.md', 'at priests before 0.6, which'],
     [OF_THE_PAST, 'README.md', 'below feature level 4'],
+    [OF_THE_PAST, 'docs/a.md', 'from [feature level](b.md) 8 on'],
+    [OF_THE_PAST, 'docs/a.md', 'Below [feature level](b.md) 9, it fails.'],
     [OF_THE_PAST, 'deploy/a.yml', 'PARLIAMENT_HOLD_LEVEL=8'],
     ['no address of a registry', '.npmrc', 'registry=http://localhost:4873'],
     ['no address of a registry', 'package-lock.json', '"resolved": "https://example.org/ws.tgz"'],

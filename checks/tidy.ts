@@ -23,7 +23,8 @@ const OF_THE_PAST = new RegExp(
   [
     /(?<![\w.-])0\.(?:[1-9]|1[0-3])\.\d+(?!\.?\d)/,
     /\b(?:before|since|release|version) 0\.(?:\d|1[0-3])\b(?!\.\d| ?(?:m?s\b|%))/,
-    /(?:\blevels?|_LEVEL)"?[ =:]+[1-8]\b(?!\.\d)/,
+    /(?:\blevels?|_LEVEL)(?:"|\]\([^)]*\))?[ =:]+[1-8]\b(?!\.\d)/,
+    /\bbelow \[?(?:feature )?level(?:\]\([^)]*\))? 9\b/,
   ]
     .map(({ source }) => source)
     .join('|'),

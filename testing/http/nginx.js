@@ -8,7 +8,7 @@ import { freePort } from '../processes/machine.js'
 import { THIS_BUILD } from '../processes/releases.js'
 
 /**
- * Runs nginx with the block of docs/reference/HTTP.md, and with 2 s for an answer instead of 60. It ends with `cluster`.
+ * Runs nginx with the block of docs/reference/HTTP.md, but with 2 s for an answer, not 60. It ends with `cluster`.
  * @param {import('../processes/cluster.js').Cluster} cluster
  * @param {{ urls?: readonly string[], resends?: boolean }} options `resends`: take the manual's location for writes
  *   that all have an `Idempotency-Key`

@@ -295,7 +295,7 @@ export class Citizen implements Record<StepName, unknown> {
    * appears in watches and in the history.
    *
    * It reads the key, and writes it back only if its version is unchanged. So it never revives a deleted key or undoes
-   * another write. It retries after a conflict, and may miss its deadline if others write the key constantly.
+   * another write. It retries after a conflict, as {@link update} does.
    *
    * Await your own write of the key before you call this. For a new key, pass `ttlMs` to {@link put} or
    * {@link increment} instead.

@@ -113,7 +113,7 @@ export class AccountWrites {
   private readonly waiting = new Set<() => void>()
   /** How many writes the citizen has. */
   private sending = 0
-  /** How many it may have while the account is rate-limited: one after a refusal, and one more for each answer since. */
+  /** How many it may have while the account is rate-limited: one after a refusal, and one more for each answer. */
   private window = 1
   /**
    * How many turns go to the newest write. Each was left by the oldest, when its caller hung up. The callers of the

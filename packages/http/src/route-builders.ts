@@ -48,7 +48,10 @@ export interface RouteCall {
   readonly body: Buffer
 }
 
-/** The signal that aborts a write whose caller has gone, or that a rate limit holds up. A route passes it to each of its writes. */
+/**
+ * The signal that aborts a write whose caller has gone, or that a rate limit holds up. A route passes it to each of its
+ * writes.
+ */
 type Withdrawable = { readonly signal?: AbortSignal | undefined }
 
 export const bodyBytesMax = ({ bodyType }: Route): number =>

@@ -22,8 +22,8 @@
  * `Founder` and `FoundingPriest` create a parliament. `Chronicle` records a run, to check it against the paper's
  * invariants.
  *
- * In the terms of "Paxos Made Simple", NextBallot and LastVote are prepare and promise, BeginBallot and Voted are accept
- * and accepted, a decree that has passed is chosen, and B3 is P2c. The folders:
+ * In the terms of "Paxos Made Simple", NextBallot and LastVote are prepare and promise, BeginBallot and Voted are
+ * accept and accepted, a decree that has passed is chosen, and B3 is P2c. The folders:
  *
  * - president/: trying ballots, B3 and gaps, proposing, flow control, and confirming inquiries
  * - decrees/: which decrees have passed, catching up, and the durable state

@@ -1,8 +1,8 @@
 import { ERROR_REASONS, type ErrorCode, type ErrorReason, type Outcome, ParliamentError } from './error-codes.js'
 
-// Programs learn some facts only by matching English error text. There is no field for these facts in messages, and
-// adding one to the law's answers would change their checksums. Released programs match these strings, so their wording
-// must never change. Send any other fact as data.
+// Programs learn some facts only by matching English error text. Released programs read no field for them, and adding
+// one to the law's answers would change their checksums. So the wording of these strings must never change. Send any
+// other fact as data.
 //
 // Two of the strings are stored in ledgers. The synod package cannot import this file, so it matches those two itself,
 // in `election-and-notice-texts.ts`.

@@ -135,7 +135,7 @@ export interface FinishRotationOptions extends CallOptions {
  * Calls reject like `put`, and also with:
  * - `FORBIDDEN` without the main secret.
  * - `USAGE` without any secret, or on a priest embedded in the same program.
- * - `BAD_REQUEST` below feature level 9, for an unknown name, or for out-of-range settings.
+ * - `BAD_REQUEST` for an unknown name, or for out-of-range settings.
  */
 export interface Accounts {
   /**

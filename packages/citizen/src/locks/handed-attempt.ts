@@ -102,7 +102,8 @@ export class HandedAttempt {
 
   /**
    * Begins the request's lease, or takes over that of an earlier attempt. An attempt asks only once, even if it loses
-   * the lease: asking again would take the request back from a repeat, or begin it anew after a repeat has withdrawn it.
+   * the lease: asking again would take the request back from a repeat, or begin it anew after a repeat has withdrawn
+   * it.
    */
   async #begin<T>(once: Once, body: Uint8Array, options: CallOptions, read: (answer: Answer) => T): Promise<T> {
     const hasAsked = this.#shared !== null

@@ -23,7 +23,7 @@ interface Counted extends PrefixUse {
  * The memory limits of key prefixes. A key counts against every prefix that it starts with. Only the limits are saved
  * in snapshots: the usage is a running total, which a restored priest recounts.
  *
- * A limit applies to keys, locks and leases separately, so a team whose keys fill it can still lock in order to clean up.
+ * A limit applies to keys, locks and leases separately, so a team whose keys fill it can still lock to clean up.
  */
 export class PrefixLimits {
   /** Sorted by prefix, so each limit comes after those that enclose it. */

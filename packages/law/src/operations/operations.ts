@@ -260,8 +260,8 @@ export const nameOfOperation = (body: Uint8Array): Operation['op'] | undefined =
   HEADS.find(({ start }) => startsWith(body, start))?.op
 
 /**
- * A cheap check whether a request may set a TTL, or leave an idempotency record. Before proposing such a request, the president brings the TTL clock up
- * to date with a `sweep` decree.
+ * A cheap check whether a request may set a TTL, or leave an idempotency record. Before proposing such a request, the
+ * president brings the TTL clock up to date with a `sweep` decree.
  */
 export const maySetTtl = (body: Uint8Array): boolean =>
   TTL_HEADS.some((head) => hasHead(body, head)) || tagOf(body) !== null

@@ -12,8 +12,8 @@ const NAMES = ['alpha', 'beta', 'gamma'] as const
 const ROUNDS = 8
 
 /**
- * The tests of a parliament of the last release, which is upgraded one priest at a time. Clients of both releases use it
- * throughout, which covers both orders: new clients begin with old priests, and old clients end with new priests.
+ * The tests of a parliament of the last release, which is upgraded one priest at a time. Clients of both releases use
+ * it throughout, which covers both orders: new clients begin with old priests, and old clients end with new priests.
  * Under `serve` it also takes each step of UPGRADES: the level is held, all priests go back and forth, and a service
  * moves from the rights file to an account.
  */

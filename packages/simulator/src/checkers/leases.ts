@@ -126,7 +126,7 @@ export class LeaseChecker {
       if (!both.some((grant) => replay.find(grant)?.isTaken)) this.verdict.wrong(overlapText(...both))
     for (const { of, decree } of this.endedEarly)
       if (!replay.wasDeprivedAt(of.lease, decree)) this.verdict.wrong(endedEarlyText(of))
-    // These owners use the renewal request of older clients. Its reply says that a lease has ended as soon as one of
+    // These owners renew without `queues`. The reply then says that a lease has ended as soon as one of
     // the lease's locks was freed or stolen.
     for (const { of, decree, lives } of this.renewals)
       if (lives !== (replay.livedAt(of.lease, decree) && !replay.wasDeprivedAt(of.lease, decree)))
