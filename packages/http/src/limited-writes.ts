@@ -1,6 +1,6 @@
 import { type Citizen, Withdrawal } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
-import type { ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import { HUNG_UP } from './error-statuses.js'
 import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
 import { waitedTooLong, waitForTurn } from './turns.js'
@@ -175,11 +175,15 @@ export class AccountWrites {
       const tooLate = () => waitedTooLong(this.lastRefusal ?? refusal)
       leftMs = await waitForTurn(this.limited.clock, this.waiting, { signal, deadlineAt, begin, tooLate })
     }
+    let isLimited = false
     try {
-      const result = await work(leftMs)
-      this.window += 1
-      return result
+      return await work(leftMs)
+    } catch (error) {
+      isLimited = error instanceof ParliamentError && error.reason === 'account-limit'
+      throw error
     } finally {
+      // Other errors, such as a failed condition, have got past the rate limit just as a result has.
+      if (!isLimited) this.window += 1
       this.sending -= 1
       this.giveTurns()
     }

@@ -24,7 +24,8 @@ async function limitedTo(limits: AccountSettings) {
   const headers = { authorization: `Bearer ${httpToken(secret)}` }
   const post = (route: string, given: object) => doors.send(door, `POST /v1/${route}`, given, headers)
   const count = (more = {}) => post('increment', { key: 'visits/n', ...more })
-  return { post, count, stored: async () => Number((await settled(island, admin.get('visits/n'))).value) }
+  const claim = () => doors.send(door, 'PUT /v1/keys/visits/n', '0', { ...headers, 'if-none-match': '*' })
+  return { post, count, claim, stored: async () => Number((await settled(island, admin.get('visits/n'))).value) }
 }
 
 test('writes whose callers stay pass in their order, at the full rate', async () => {
@@ -91,4 +92,17 @@ test('a write that gets no turn is refused within its deadline, and is told how 
   }
   expect(island.clock.now() - startedAt).toBeLessThan(deadlineMs)
   expect(await stored()).toBe(0)
+})
+
+test('writes whose conditions fail get the full rate again after a refusal', async () => {
+  const { count, claim } = await limitedTo({ rate: 100 })
+  await repliesTo([count()])
+  const sent = many(110, claim)
+  for (let i = 0; i < 600; i++) {
+    sent.push(claim())
+    await island.pass(20)
+  }
+  const endedAt = island.clock.now()
+  expect(new Set((await repliesTo(sent)).map(({ status }) => status))).toEqual(new Set([412]))
+  expect(island.clock.now() - endedAt).toBeLessThan(500)
 })
