@@ -1,7 +1,7 @@
 /** The entry point `paxon/express-rate-limit`. */
 
 import { createHash } from 'node:crypto'
-import type { Citizen, ParliamentError, TransactStep } from '@paxon/citizen'
+import type { Citizen, ParliamentError, TransactStep, Tx } from '@paxon/citizen'
 import { KEY_BYTES_MAX, KEY_TTL_MS_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { checkMs } from '@paxon/wire'
@@ -9,7 +9,6 @@ import { checkAdapter } from '../adapter-checks.js'
 
 interface Counter {
   readonly value: number
-  readonly version: number | null
   readonly ttlMs?: number | undefined
   /** The hit count to report, if it differs from the stored `value`. */
   readonly hits?: number
@@ -32,6 +31,8 @@ export class PaxonStore {
   readonly prefix: string
   readonly #citizen: Citizen
   readonly #failFast: boolean
+  /** The counters whose window is being shortened. */
+  readonly #shortening = new Set<string>()
   #windowMs = 60_000
   /** The limiter's `limit` option, or null if it is a function. */
   #limit: number | null = null
@@ -65,15 +66,8 @@ export class PaxonStore {
 
   async increment(client: string): Promise<Hits> {
     const key = this.#keyOf(client)
-    const { value, version, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
-    // Reset the TTL if the counter was created with a longer window, or written without a TTL. The condition keeps this
-    // from erasing a later hit, which then resets the TTL itself.
-    if (ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS)
-      await this.#citizen
-        .cas(key, { ifVersion: version, to: String(value), ttlMs: this.#windowMs })
-        // If the prefix is at its memory limit, adding a TTL is refused, so delete the counter instead.
-        .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.resetKey(client) : Promise.reject(error)))
-        .catch((error) => this.#warn('shorten a window', error))
+    const { value, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
+    if (this.#outlastsWindow(ttlMs) && !this.#shortening.has(key)) await this.#shorten(key)
     return this.#hits(hits, ttlMs)
   }
 
@@ -97,6 +91,26 @@ export class PaxonStore {
     await this.#citizen.delete(this.#keyOf(client))
   }
 
+  /** Whether a counter with this TTL was created with a longer window, or written without a TTL. */
+  #outlastsWindow(ttlMs: number | undefined): boolean {
+    return ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS
+  }
+
+  /** Resets a counter's TTL. A plain write could erase a later hit, and a `cas` would always lose to a stream of hits. */
+  async #shorten(key: string): Promise<void> {
+    const shorten = async (tx: Tx) => {
+      const { value, ttlMs } = await tx.get(key)
+      if (value !== null && this.#outlastsWindow(ttlMs)) tx.put(key, value, { ttlMs: this.#windowMs })
+    }
+    this.#shortening.add(key)
+    await this.#citizen
+      .atomically(shorten)
+      // If the prefix is at its memory limit, adding a TTL is refused, so delete the counter instead.
+      .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.#citizen.delete(key) : Promise.reject(error)))
+      .catch((error) => this.#warn('shorten a window', error))
+    this.#shortening.delete(key)
+  }
+
   /**
    * Counts a hit. If a concurrent `decrement` had taken the counter below 0, sets it to 1 so that the hit is not lost.
    */
@@ -105,8 +119,8 @@ export class PaxonStore {
     for (;;) {
       const counter = await this.#citizen.increment(key, { ttlMs, failFast: this.#failFast })
       if (counter.value > 0) return counter
-      const { ok, version } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
-      if (ok) return { value: 1, version, ttlMs }
+      const { ok } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
+      if (ok) return { value: 1, ttlMs }
     }
   }
 
@@ -117,11 +131,11 @@ export class PaxonStore {
    */
   async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
     if (error.code !== 'REFUSED_BY_LAW') throw error
-    const { value, version, ttlMs } = await this.#citizen.get(key)
+    const { value, ttlMs } = await this.#citizen.get(key)
     if (value === null || !/^[1-9]\d*$/.test(value)) throw error
     this.#warn('count a hit, and blocks its client', error)
     const hits = this.#limit === null ? Number.MAX_SAFE_INTEGER : Math.max(Number(value), this.#limit) + 1
-    return { value: Number(value), version, ttlMs, hits }
+    return { value: Number(value), ttlMs, hits }
   }
 
   #ifPresent<const Step extends TransactStep>(key: string, step: Step) {

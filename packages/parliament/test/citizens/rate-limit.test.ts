@@ -135,3 +135,20 @@ test(
     expect([value, Number(ttlMs) <= 61_000]).toEqual(['21', true])
   }),
 )
+
+test(
+  'a window shrinks although the hits never pause',
+  withStore(async (store, citizen, island) => {
+    await citizen.increment('rate/eve', { ttlMs: 3_600_000 })
+    island.delayMs = () => 5
+    const hits: Promise<unknown>[] = []
+    for (let at = 0; at < 500; at++) {
+      hits.push(store.increment('eve'))
+      await new Promise<void>((resolve) => island.clock.after(2, resolve))
+    }
+    const { ttlMs } = await citizen.get('rate/eve')
+    expect(ttlMs).toBeLessThanOrEqual(61_000)
+    await Promise.all(hits)
+    expect((await citizen.get('rate/eve')).value).toBe('501')
+  }),
+)
