@@ -148,15 +148,15 @@ export const ANSWERS = [
   },
   {
     name: 'kept-result-replaced',
-    edit: ['packages/citizen/src/locks/run-once.ts', '[{ key, version: reserved.decree }]', '[]'],
+    edit: ['packages/citizen/src/locks/run-once.ts', 'refused === undefined ? [[]] : replaceable', '[[]]'],
     test: ['packages/citizen/test/locks/run-once.heavy.test.ts', 'a kept result stays'],
   },
   {
     name: 'window-erases-hits',
     edit: [
       'packages/parliament/src/entries/express-rate-limit.ts',
-      '.cas(key, { ifVersion: version, to: String(value), ttlMs: this.#windowMs })',
-      '.put(key, String(value), { ttlMs: this.#windowMs })',
+      'tx.put(key, value, { ttlMs: this.#windowMs })',
+      'await this.#citizen.put(key, value, { ttlMs: this.#windowMs })',
     ],
     test: ['packages/parliament/test/citizens/rate-limit.test.ts', 'no hit is lost'],
   },

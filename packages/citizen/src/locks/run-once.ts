@@ -1,4 +1,4 @@
-import { exactJson, KEY_BYTES_MAX } from '@paxon/law'
+import { type Condition, exactJson, KEY_BYTES_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { badRequest, type OptionNames, ParliamentError, quoted, repeatsRelease, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
@@ -176,9 +176,11 @@ async function runUnder<T>(
     // not record it as done.
     if (knowsSignal && signal.aborted) throw lockLostError(held)
     const write: NoteWriter = async (value, refused) => {
-      const conditions = refused === undefined ? [] : [{ key, version: reserved.decree }]
+      // The placeholder may have been deleted, or replaced by an attempt of this write whose answer was lost.
+      const replaceable = [[{ key, version: reserved.decree }], [{ key, is: null }], [{ key, is: value }]]
+      const cases = refused === undefined ? [[]] : replaceable
       const step = { put: key, value, ttlMs: rememberMs }
-      if (await writeNote(parts, wish, held, reserved.decree, step, conditions)) return 'written'
+      if (await writeNote(parts, wish, held, reserved.decree, step, cases)) return 'written'
       const limits = vital({ deadlineMs: wish.limits.deadlineMs })
       return refused !== undefined && (await noteOf(calls, { ...wish, limits })) === refused
         ? 'kept before'
@@ -201,8 +203,8 @@ async function runUnder<T>(
  * It retries while the lock is held. It tries once more after the lock's signal aborts, since the parliament keeps the
  * lock a little longer. If the lease has expired, it tries to retake the lock and write then.
  * @param reservedIn the key's version when our work began. If it has changed, another caller has started the work.
- * @param conditions what must hold besides the lock
- * @returns false if the lock was freed, somebody else may have started the work, or a condition has failed
+ * @param cases lists of conditions, of which one must hold besides the lock
+ * @returns false if the lock was freed, somebody else may have started the work, or no case holds
  */
 async function writeNote(
   { calls, locks, clock, chance }: OnceParts,
@@ -210,17 +212,18 @@ async function writeNote(
   held: OwnLock,
   reservedIn: number,
   step: Extract<TransactStep, { readonly put: string }>,
-  conditions: readonly { key: string; version: number }[],
+  cases: readonly (readonly Condition[])[],
 ): Promise<boolean> {
   const limits = vital({ deadlineMs: wish.limits.deadlineMs })
   // The token and `reservedIn` still identify our work after a restore, but not after a new founding.
   const resting = restingOn(limits, OwnLock.placeOf(held).lease[PREMISES])
-  const write = async ({ name, token }: HeldLock, ...more: { key: string; version: number }[]) =>
+  const write = async ({ name, token }: HeldLock, ...more: readonly Condition[]) =>
     (await transact(calls, { if: [{ held: name, token }, ...more], then: [step] }, resting)).ok
   let isLast = false
-  const attempt = () => {
+  const attempt = async () => {
     isLast = held.signal.aborted
-    return write(held, ...conditions)
+    for (const conditions of cases) if (await write(held, ...conditions)) return true
+    return false
   }
   const pauseAfter = (error: ParliamentError, failures: number) =>
     !isLast && repeatsRelease(error) ? retryPauseMs(failures, chance()) : null
@@ -255,7 +258,7 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
 /**
  * Writes a completion record.
  * @param refused the record with the result, if writing that has just been refused. An earlier attempt whose answer was
- * lost may have stored it all the same, so `note` is then written only over the placeholder.
+ * lost may have stored it all the same, so `note` must not replace it.
  */
 type NoteWriter = (note: string, refused?: string) => Promise<'written' | 'kept before' | 'lock lost'>
 

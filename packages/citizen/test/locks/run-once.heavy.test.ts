@@ -319,3 +319,23 @@ test.each(['TOO_LARGE', 'REFUSED_BY_LAW'] as const)(
     expect(first).toEqual({ ran: true, result: 'receipt' })
   },
 )
+
+test.each(['the answer to its note is lost', 'its placeholder is deleted'])(
+  'work with too large a result is done, although %s',
+  async (trouble) => {
+    const { island, end, ada, bob } = await setUp()
+    const work = jest.fn(async () => {
+      if (trouble === 'its placeholder is deleted') await bob.delete('once/job')
+      else {
+        island.hub.cut('alpha', 'ada')
+        island.clock.after(3_000, () => island.hub.mend('alpha', 'ada'))
+      }
+      return 'x'.repeat(2 ** 21)
+    })
+    const first = await end(ada.runOnce('job', work, { deadlineMs: 1_000, ttlMs: 60_000 }).then(({ ran }) => ran))
+    expect(first).toBe(true)
+    expect(await end(bob.runOnce('job', work))).toMatchObject({ message: expect.stringMatching(/is done/) })
+    expect(work).toHaveBeenCalledTimes(1)
+    expectWarnings('PAXON_RESULT_NOT_KEPT')
+  },
+)
