@@ -241,3 +241,15 @@ describe('the quota of a prefix', () => {
     expect(team.ask(leaseBody(1_000))).toHaveProperty('refused')
   })
 })
+
+test('adding and removing a name at level 10 clears what its account of level 9 has left', () => {
+  const { set, open, pass } = parliament(9)
+  set('worker', ['billing/'])
+  const old = open('worker')
+  const lease = old.lease()
+  set('worker', null)
+  pass({ kind: 'raise', level: 10 })
+  for (const write of [['billing/'], null, ['billing/']]) set('worker', write)
+  expect(old.ask(putBody('billing/a', '1'))).toBe('ended')
+  expect(open('worker').ask(endBody(lease))).toEqual({ ended: false })
+})
