@@ -1,6 +1,6 @@
 import { jsonLine } from '@paxon/law'
 import type { Clock, HttpExchange } from '@paxon/messenger'
-import { isAccountLimit, ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
 import { DoorFull, errorJson, HttpError, headersOf, statusOf } from './error-statuses.js'
 import { type KeyedRequest, REPLAYED_HEADER } from './idempotency.js'
@@ -222,7 +222,7 @@ export class OpenRequest {
   refuse(given: ParliamentError): void {
     const error: ParliamentError =
       given.code === 'ABORTED' && given.outcome === 'none' ? (this.stopping?.signal.reason ?? given) : given
-    if (!this.isGone) this.caller.record?.refused(error.code, isAccountLimit(error))
+    if (!this.isGone) this.caller.record?.refused(error.code, error.reason)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     const aheadMs = () => (this.write && this.writes?.aheadMs(this.write)) ?? 0
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error, aheadMs))

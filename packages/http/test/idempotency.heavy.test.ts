@@ -509,3 +509,15 @@ test('a write and its repeat that both wait for a turn count once', async () => 
   expect((await done(Promise.all(replies))).map(({ json }) => json.value)).toEqual([1, 1, 1])
   expect(await done(citizen.get('n'))).toMatchObject({ value: '1' })
 })
+
+test('pages may send the header, and OpenAPI describes it for each route that honours it', async () => {
+  const { ask } = await setUp({}, ['alpha'])
+  const preflight = await ask('alpha', 'OPTIONS /v1/put', '', undefined, { origin: 'https://app.example' })
+  expect(preflight.headers['access-control-allow-headers']?.split(', ')).toContain('idempotency-key')
+  const { paths } = (await ask('alpha', 'GET /v1/openapi.json', '')).json
+  const calls = Object.values<object>(paths).flatMap((methods) => Object.values(methods))
+  const keyed = calls.filter(({ parameters }) => JSON.stringify(parameters).includes('"Idempotency-Key"'))
+  expect(keyed.map(({ operationId }) => operationId).join(' ')).toBe(
+    'putValue deleteValue put delete cas increment transact lock lease unlock',
+  )
+})

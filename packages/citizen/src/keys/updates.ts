@@ -185,8 +185,8 @@ class UpdateCall {
       const { ok, state } = await writing
       return ok ? state : null
     } catch (error) {
-      // The client may have moved to an older priest, which refuses pipelined writes. So retry as an ordinary update.
-      // If the refusal had another cause, the retry reports it.
+      // The client may have switched to a parliament whose law takes no pipelined writes. So retry as an ordinary
+      // update. If the refusal had another cause, the retry reports it.
       const { code, outcome } = error as ParliamentError
       if (outcome === 'none' && (code === 'BAD_REQUEST' || code === 'FORBIDDEN')) return null
       throw error

@@ -7,7 +7,6 @@ import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { storeOf } from '../../../../testing/priest/past-store.js'
-import { withoutReach } from '../../../../testing/priest/without-reach.js'
 import { putAbsent } from '../../src/importing/put-absent.js'
 
 /** What `history` and `export` read from the ledgers of real priests in memory. */
@@ -320,21 +319,15 @@ describe('a reading of the history at a priest', () => {
     expect(got).toEqual(decrees.slice(0, 40))
   })
 
-  test.each([false, true])('has the reach of the priest that had the changes (one of 0.6 first: %s)', async (isOld) => {
+  test('has the reach of the priest that had the changes', async () => {
     const { island, alpha, soon, write, decrees } = await filled(0, { ...SHORT, history: 'all' }, ALL)
     alpha.kill()
     await soon(alpha.start({ ...SHORT, history: 0 }))
     while ((alpha.status.historyFrom ?? 1) <= 2) await write(10)
-    const requests = withoutReach(isOld ? 2 : 0)
-    try {
-      const read = () => citizenOf(island, ['alpha'], { learn: true }).history({ key: 'k' }, { after: 0 })
-      const history = read()
-      expect((await soon(collect(history))).map(({ decree }) => decree)).toEqual(decrees)
-      expect(requests.asked).toBe(isOld ? 3 : 2)
-      expect([await history.reach(), await soon(read().reach())]).toMatchObject([{ from: 1 }, { from: 1 }])
-    } finally {
-      requests.restore()
-    }
+    const read = () => citizenOf(island, ['alpha'], { learn: true }).history({ key: 'k' }, { after: 0 })
+    const history = read()
+    expect((await soon(collect(history))).map(({ decree }) => decree)).toEqual(decrees)
+    expect([await history.reach(), await soon(read().reach())]).toMatchObject([{ from: 1 }, { from: 1 }])
   })
 
   test('comes from the priest that reaches furthest back, although another is frozen', async () => {

@@ -170,8 +170,9 @@ test.each(['president', 'follower'] as const)(
         said('TOO_LARGE', 'unknown', new RegExp(`decree \\d+.*${bytes}`)),
       )
     }
-    // Six decrees more: three inquiries of level decree, and three petitions.
-    expect(await settled(island, citizen.propose(Buffer.from('1')))).toMatchObject({ decree: decree + 7 })
+    // Eight decrees more: three inquiries of level decree, three petitions, and the voidings of the first two of these,
+    // which the reads after them need.
+    expect(await settled(island, citizen.propose(Buffer.from('1')))).toMatchObject({ decree: decree + 9 })
   },
 )
 

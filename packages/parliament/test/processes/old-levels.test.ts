@@ -103,6 +103,22 @@ test.each([
   })
 })
 
+test('a law that the last release has paused at level 8 stays paused, and can be resumed', async () => {
+  const law = ['--law', join(ROOT, 'chaos/released/accounts-law.js')]
+  island.release = LAST.release
+  await island.start(...law, '--hold-level', '8')
+  await island.json('call', 'add', 'ada', '5')
+  await island.citizen().pauseLaw()
+  // An orderly stop would replace the pause by one that ends at the next start.
+  await island.stop('SIGKILL')
+  island.release = THIS_BUILD
+  await withoutGamma(law, async () => {
+    expect((await island.status('alpha'))?.ownLaw?.isPaused).toBe(true)
+    await island.citizen('alpha').resumeLaw()
+    expect((await run('ask', 'balances', '--at', island.urlOf('alpha'))).said).toEqual([{ result: { ada: 5 } }])
+  })
+})
+
 test('beside a president of the last release that holds level 8, a priest serves nothing until it rises', async () => {
   await island.remove()
   island = new Cluster({ release: LAST.release })

@@ -150,7 +150,7 @@ export class ClientRecord {
   replied(reply: CitizenReply, bytes: number): void {
     if (reply.type === 'status') return
     this.sent(bytes)
-    if (reply.type === 'error') this.refused(reply.code, isAccountLimit(reply))
+    if (reply.type === 'error') this.refused(reply.code, isAccountLimit(reply) ? 'account-limit' : undefined)
     else if (reply.type !== 'answer') return
     else if (isStoreRefusal(reply.body)) {
       this.refused('REFUSED_BY_LAW')
@@ -190,10 +190,10 @@ export class ClientRecord {
     this.counts.sentBytes += bytes
   }
 
-  /** @param isLimited whether the account's rate limit is the cause */
-  refused(code: ErrorCode, isLimited = false): void {
+  /** @param reason the error's `reason`, which tells an account's rate limit from other overload */
+  refused(code: ErrorCode, reason?: string): void {
     this.counts.refusals += 1
-    if (isLimited) this.counts.limited += 1
+    if (code === 'OVERLOADED' && reason === 'account-limit') this.counts.limited += 1
     else if (code === 'OVERLOADED') this.keeper.refusedForLoad()
   }
 
