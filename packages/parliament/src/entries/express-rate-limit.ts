@@ -96,7 +96,7 @@ export class PaxonStore {
     return ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS
   }
 
-  /** Resets a counter's TTL. A plain write could erase a later hit, and a `cas` would always lose to a stream of hits. */
+  /** Resets a counter's TTL. A plain write could erase a later hit, and a `cas` would lose to a stream of hits. */
   async #shorten(key: string): Promise<void> {
     const shorten = async (tx: Tx) => {
       const { value, ttlMs } = await tx.get(key)
