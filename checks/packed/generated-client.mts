@@ -51,4 +51,5 @@ assert.equal((await done(client.POST('/v1/renew', { body: { lease: held.lease } 
 assert.equal((await done(client.POST('/v1/lockStatus', { body: { name: 'l' } }))).holders[0]?.lease, held.lease)
 assert.equal(JSON.parse(await done(client.GET('/v1/locks', { parseAs: 'text' }))).name, 'l')
 assert.equal((await done(client.POST('/v1/unlock', { body: { name: 'l', token: held.token } }))).freed, 1)
+assert.equal((await done(client.GET('/v1/priests'))).priests.length, 1)
 assert.equal((await done(client.POST('/v1/end', { body: { lease } }))).ended, true)
