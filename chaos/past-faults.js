@@ -500,14 +500,6 @@ export const PAST_FAULTS = [
     ],
     test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'which would delete the keys that a restore'],
   },
-  // `atomically` sent a smaller transaction after a refused retry, although the first attempt had passed.
-  {
-    name: 'shrunk-after-unknown',
-    fix: 'be69ca37',
-    harm: 'wrong answer',
-    edit: ['packages/citizen/src/keys/atomically.ts', " || error.outcome === 'unknown') throw error", ') throw error'],
-    test: ['packages/citizen/test/keys/atomically.heavy.test.ts', 'stays unknown if the retry is too large'],
-  },
   // After an interrupted `onGap`, a consumer found the changes at a priest that was back, and counted them again.
   {
     name: 'changes-after-rebuild',

@@ -114,13 +114,13 @@ describe('an answer that is lost', () => {
     expect(await values('bob')).toEqual(['1'])
   })
 
-  test('stays unknown if the retry is too large for its priest, although a plain read could be dropped', async () => {
+  test.each(['TOO_LARGE', 'FORBIDDEN'] as const)('stays unknown if the retry is refused with %s', async (refusal) => {
     const { world, parliament, alpha, citizen, values } = await setUp()
     let hasRefused = false
     alpha.script = (request) => {
       const isRetry = request.type === 'petition' && parliament.executed.length === 1 && !hasRefused
       hasRefused ||= isRetry
-      if (isRetry) return errorReply(request.id, 'TOO_LARGE')
+      if (isRetry) return errorReply(request.id, refusal)
       const answer = alpha.answer(request)
       return request.type === 'petition' && !hasRefused ? null : answer
     }
@@ -129,7 +129,7 @@ describe('an answer that is lost', () => {
       tx.put('bob', String((await number(tx, 'bob')) + 1))
     })
     const ending = await world.until(paying.catch(({ code, outcome }) => ({ code, outcome })))
-    expect([ending, await values('ada', 'bob')]).toEqual([{ code: 'TOO_LARGE', outcome: 'unknown' }, ['999', '1']])
+    expect([ending, await values('ada', 'bob')]).toEqual([{ code: refusal, outcome: 'unknown' }, ['999', '1']])
   })
 
   test('has the outcome none where nothing was to be written', async () => {
