@@ -66,8 +66,7 @@ test("a president whose disk hangs gives way in time although another's slow dis
 
 test('a candidate waits for the vote of a slow disk that has promised, on a decree that it has taken over', async () => {
   const plan = { alpha: 1, gray: { faults: ['out of disk space'], strikesPresident: true } }
-  const changePlan = ({ foundingLevel: _, ...drawn }: Plan) => drawn
-  expect(await simulate({ seed: 92_000_649, changePlan })).toMatchObject({ why: null, plan })
+  expect(await simulate({ seed: 92_000_649 })).toMatchObject({ why: null, plan })
 })
 
 test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
