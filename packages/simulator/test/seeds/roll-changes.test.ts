@@ -71,11 +71,20 @@ describe('a planted bug in changes of the roll is found:', () => {
       return { add: [], remove: [removed.name] }
     })
     const hasThree = ({ priests, lawError }: Plan) => priests.length === 3 && lawError === null
-    const run = () => simulate({ seed: SEEDS.map(drawPlan).find(hasThree)?.seed ?? 0, changePlan: withManyChanges })
-    expect((await run()).why).toBeNull()
+    const plans = SEEDS.map(drawPlan).filter(hasThree).slice(0, 4)
+    const complaints = async () => {
+      const found: string[] = []
+      for (const { seed } of plans) {
+        const { why } = await simulate({ seed, changePlan: withManyChanges })
+        if (why !== null) found.push(why)
+      }
+      return found
+    }
+    expect(await complaints()).toEqual([])
     const ready = { state: 'ready', lag: 0, beat: Number.POSITIVE_INFINITY } as const
     jest.spyOn(ReplicaProgress.prototype, 'readinessOf').mockReturnValue(ready)
-    expect((await run()).why).toMatch(/^no decree passed/)
+    // The bug does not show in every schedule.
+    expect(await complaints()).toContainEqual(expect.stringMatching(/^no decree passed/))
   })
 
   test('a removed priest takes its ledger for a replaced one, and puts it aside', async () => {
