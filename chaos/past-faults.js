@@ -507,8 +507,8 @@ export const PAST_FAULTS = [
     harm: 'wrong answer',
     edit: [
       'packages/citizen/src/lasting/consumer.ts',
-      'await this.#move({ cursor: cursorOf(parliament, null), count: 0 })',
-      'await null',
+      'const duty = cursorOf(placeOf(cursor)?.parliament ?? null, null)',
+      'const duty = String(this.#stored.text)',
     ],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'on top of an unfinished onGap'],
   },
@@ -559,13 +559,5 @@ export const PAST_FAULTS = [
     harm: 'wrong answer',
     edit: ['packages/citizen/src/lasting/gap.ts', 'applied >= seen &&', 'applied + seen >= 0 &&'],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'its lagging priest does not know of'],
-  },
-  // A consumer moved its cursor back after `onGap` threw, lost the answer and its lock, and counted changes twice.
-  {
-    name: 'unanswered-move-back',
-    fix: '1e700a42',
-    harm: 'wrong answer',
-    edit: ['packages/citizen/src/lasting/consumer.ts', 'return transaction.mayHavePassed', 'return false'],
-    test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'moves its cursor back rejects'],
   },
 ]

@@ -81,4 +81,23 @@ export const WATCHES = [
     test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
   },
   pastFault('changes-after-rebuild'),
+  {
+    name: 'forgotten-correction',
+    edit: ['packages/citizen/src/lasting/gap.ts', 'await put(calls,', "if (after === 'switch') await put(calls,"],
+    test: ['packages/citizen/test/watches/wrong-events.heavy.test.ts', 'rejects each call without onGap'],
+  },
+  {
+    name: 'cursor-lost-in-restore',
+    edit: ['packages/citizen/src/lasting/gap.ts', 'value !== null && (place', 'value === null || (place'],
+    test: ['packages/citizen/test/lasting/consume-restored.heavy.test.ts', 'which rebuilds its results'],
+  },
+  {
+    name: 'later-duty-cleared',
+    edit: [
+      'packages/citizen/src/lasting/consumer.ts',
+      'await transaction.commit()\n      this.#note(cursor,',
+      'await this.#move({ cursor, count: 0 })\n      this.#note(cursor,',
+    ],
+    test: ['packages/citizen/test/lasting/consume-batches.heavy.test.ts', 'stored during onGap outlasts that run'],
+  },
 ]

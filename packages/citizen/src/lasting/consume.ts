@@ -14,7 +14,7 @@ import { topicFrom, type Watched } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import { Consumer, progressOf } from './consumer.js'
 import { claimInCitizen, claimInParliament } from './consumer-name.js'
-import { untilNoGap } from './gap.js'
+import { storeDuty, untilNoGap } from './gap.js'
 import { type Handle, isWithin, Job, type OnGap, type Order } from './job.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-loop.js'
@@ -22,10 +22,10 @@ import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-
 /** Options of `consume`. */
 export interface ConsumeOptions extends LeadOptions {
   /**
-   * Called with all keys as of one decree if changes were lost, as after a restore or a long absence. Rebuild your
-   * results from them, and pass `lock` to those writes. If `onGap` is interrupted, it runs again before any change is
-   * handled. If its error rejects the call, the cursor is moved back to where it was, unless an outage prevents that.
-   * Without `onGap`, a gap rejects the call with `STATE_GONE`.
+   * Called with all keys as of one decree if changes were lost or may have been wrong, as after a restore or a long
+   * absence. Replace your results by those of this state, and pass `lock` to those writes. Once it has begun, no
+   * instance handles a change until a run of it has finished, even if it throws. Without `onGap`, a gap rejects the
+   * call with `STATE_GONE`.
    */
   readonly onGap?: OnGap | undefined
   /**
@@ -122,7 +122,7 @@ async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<v
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE, CLOSED */
 function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, options: ConsumeOptions): Order {
   checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: 'rare', retryMs: 'rare' })
-  const { onGap, onError, value, maxBatch = Number.POSITIVE_INFINITY, retryMs = 0 } = options
+  const { onGap, onError, value, deadlineMs, maxBatch = Number.POSITIVE_INFINITY, retryMs = 0 } = options
   const { ttlMs } = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value })
   const topic = topicFrom(what)
   checkFunction('handle', handle)
@@ -133,10 +133,10 @@ function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, op
     throw badRequest(`retryMs is ${nameValue(retryMs)}, and must be a number of ms from 0 on, or Infinity.`)
   if (isWithin(topic, name))
     throw badRequest(`The consumer ${quoted(name)} would consume its own cursor: give it a name outside of those keys.`)
-  const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(options.deadlineMs))
+  const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(deadlineMs))
   const batchMs = Math.min(BATCH_TIME.ms, BATCH_TIME.part * mostMs)
   const listener = listenerOf(parts, `The consumer ${quoted(name)}`, options)
-  return { name, topic, handle, onGap, onError, listener, maxBatch, retryMs, batchMs }
+  return { name, topic, handle, onGap, onError, listener, maxBatch, retryMs, deadlineMs, batchMs }
 }
 
 async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions, onReady: () => void): Promise<void> {
@@ -159,6 +159,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
       await storeStart(parts, name, read, limits)
       return read.value
     })
+    const stopListening = parts.search.lastSeen.onForgotten(() => storeDuty(parts, job, order, 'switch'))
+    whenAborted(signal, stopListening)
     await Promise.race([checked.promise, claim])
     const term = (lock: OwnLock) =>
       retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
@@ -174,7 +176,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
     job.giveUp(error)
   }
   job.stop()
-  await claim
+  await Promise.all([claim, atMost(parts.clock, parts.calls.deadlineMs(deadlineMs), job.storing)])
   forget()
   detach()
   if (job.failure !== null) throw job.failure.error

@@ -5,7 +5,6 @@ import {
   commandLine,
   cursorOf,
   type ErrorReason,
-  mayHeal,
   nameValue,
   ParliamentError,
   placeOf,
@@ -20,13 +19,13 @@ import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
 import { PlainReads } from '../keys/plain-reads.js'
 import { retryPauseMs } from '../retry-backoff.js'
-import { allOf, pause } from '../signals.js'
+import { allOf, pause, settleable, whenAborted } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from './backlog.js'
 import type { Load } from './batch-size.js'
 import { CursorTransaction, type Term } from './cursor-transaction.js'
 import { type Verdict, verdictOn } from './failed-batch.js'
-import { gapError, watchAfter } from './gap.js'
+import { gapError, storeDuty, watchAfter } from './gap.js'
 import type { Job } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
@@ -66,6 +65,8 @@ export class Consumer {
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number; readonly contender: Contender } | null = null
+  /** Set once a priest has said that its events may have been wrong, which ends this attempt. */
+  #isCorrected = false
 
   constructor(job: Job, term: Term) {
     this.#job = job
@@ -75,16 +76,21 @@ export class Consumer {
   async run(): Promise<void> {
     const { parts, order, limits } = this.#term
     const { cursor: after, count } = await this.#begin()
-    const backlog = new Backlog(watchAfter(parts, order, after, limits), count)
+    const onCorrection = () => {
+      this.#isCorrected = true
+      backlog.close()
+      storeDuty(parts, this.#job, order, 'correction')
+    }
+    const backlog = new Backlog(watchAfter(parts, order, after, limits, onCorrection), count)
     try {
       let pieces: (readonly Entry[])[] = []
       for (let event = await backlog.first(); event !== null && !limits.signal.aborted; event = await backlog.first()) {
         if (event.kind === 'change') await this.#handle(backlog, event)
         else if (event.kind === 'seen') {
-          if (await this.#isAgeing(event.decree)) await this.#move({ cursor: event.cursor, count: 0 })
+          if (await this.#isOutdated(event.decree)) await this.#move({ cursor: event.cursor, count: 0 })
           backlog.drop(1)
         } else {
-          if (order.onGap === undefined) throw gapError(order.name)
+          if (order.onGap === undefined) throw gapError(order.name, this.#stored.text)
           pieces = event.first ? [event.entries] : [...pieces, event.entries]
           backlog.drop(1, 0)
           if (!event.more) await this.#closeGap(event, pieces.splice(0).flat())
@@ -93,12 +99,16 @@ export class Consumer {
     } finally {
       backlog.close()
     }
+    if (this.#isCorrected) throw correctedError(order.name)
   }
 
-  /** Reads the cursor. If it was deleted, the consumer continues at the decree of that read. */
+  /** Reads the cursor, after any duty to rebuild is stored. If it was deleted, continues at the decree of the read. */
   async #begin(): Promise<Progress> {
     const { parts, order, limits } = this.#term
     const { name, listener } = order
+    const stored = settleable()
+    void this.#job.storing.then(stored.resolve)
+    await stored.promise.finally(whenAborted(limits.signal, stored.resolve))
     const { value, decree } = await get(parts.calls, name, limits)
     const progress = progressOf(name, value ?? cursorOf(parts.search.lastSeen.parliament, decree))
     if (value !== null) this.#note(value, progress)
@@ -109,43 +119,24 @@ export class Consumer {
     return progress
   }
 
+  /** Stores the duty to rebuild, runs `onGap`, and clears the duty. gap.ts has the rule. */
   async #closeGap({ decree, cursor }: WatchEvent, entries: readonly Entry[]): Promise<void> {
-    const { parts, order, lock } = this.#term
-    const { parliament = null } = placeOf(cursor) ?? {}
-    const before = progressIn(this.#stored.text ?? '')
-    const isOurs = before !== null && placeOf(before.cursor)?.parliament === parliament
+    const { order, lock } = this.#term
+    const duty = cursorOf(placeOf(cursor)?.parliament ?? null, null)
     this.#job.workBegins()
     try {
-      // First store a cursor that leads to the state, as one of another parliament does already. If this attempt is
-      // interrupted, the next might otherwise find the changes at some priest, and add them to the rebuilt results.
-      if (isOurs) await this.#move({ cursor: cursorOf(parliament, null), count: 0 })
-      try {
-        await allOf(await order.onGap?.({ decree, entries }, lock))
-      } catch (error) {
-        // A program may throw to refuse the gap, and try again once the changes are back. So an error that rejects the
-        // call leaves the cursor where it was.
-        const isTransient = error instanceof ParliamentError && mayHeal(error, parts.search.followRestore)
-        // If the cursor may have moved back, reject even if the lock is lost. A retry could otherwise add the changes
-        // to the rebuilt results.
-        if (isOurs && !isTransient && (await this.#moveBack(before))) return this.#job.giveUp(error)
-        throw error
-      }
-      await this.#move({ cursor, count: 0 })
+      if (this.#stored.text !== duty) await this.#move({ cursor: duty, count: 0 })
+      // Read the cursor's version before `onGap` runs, so that the commit cannot clear a duty that is stored meanwhile.
+      const transaction = new CursorTransaction(this.#term, cursor)
+      await transaction.begin(duty)
+      if (this.#isCorrected) return
+      await allOf(await order.onGap?.({ decree, entries }, lock))
+      if (this.#isCorrected) return
+      await transaction.commit()
+      this.#note(cursor, { cursor, count: 0 })
       this.#job.workEnded(true)
     } finally {
       this.#job.workEnded(false)
-    }
-  }
-
-  /** Restores the cursor after `onGap` has thrown. @returns whether that may have succeeded */
-  async #moveBack(before: Progress): Promise<boolean> {
-    const transaction = new CursorTransaction(this.#term, textOfProgress(before))
-    try {
-      await transaction.begin(this.#stored.text)
-      await transaction.commit()
-      return true
-    } catch {
-      return transaction.mayHavePassed
     }
   }
 
@@ -324,17 +315,18 @@ export class Consumer {
   }
 
   /**
-   * Whether the cursor is so old that the priests may soon discard the history after it. If so, the caller advances it
-   * to decree `seen`.
+   * Whether the cursor is so old that the priests may soon discard the history after it, or somebody else has changed
+   * it. The caller then advances it to decree `seen`, which fails in the second case, so that it is read again.
    */
-  async #isAgeing(seen: number): Promise<boolean> {
-    const { parts, limits } = this.#term
-    const { decree, at } = this.#stored
+  async #isOutdated(seen: number): Promise<boolean> {
+    const { parts, order, limits } = this.#term
+    const { text, decree, at } = this.#stored
     if (seen <= decree) return false
     if (seen - decree > QUIET.decrees) return true
     // Writing the cursor is itself a decree, so require more than one new decree. Otherwise an idle consumer would
     // rewrite its cursor forever.
     if (seen - decree > 1 && parts.clock.now() - at >= QUIET.ms) return true
+    if ((await get(parts.calls, order.name, limits)).value !== text) return true
     const { ledgerBytes, snapshot } = await parts.calls.status(limits)
     this.#ledgerBytes ??= ledgerBytes
     // Priests discard history only up to a snapshot. So the cursor is at risk if a snapshot has passed it, or if the
@@ -365,6 +357,9 @@ const deletedError = (name: string, decree: number): ParliamentError =>
     'STATE_GONE',
     `The cursor ${quoted(name)} was deleted, so the consumer skips all changes up to decree ${decree} that it has not handled.`,
   )
+
+const correctedError = (name: string): ParliamentError =>
+  new ParliamentError('BEHIND', `A priest may have sent wrong changes, so ${quoted(name)} must rebuild its results.`)
 
 const nameOf = ({ decree }: Change, { changes }: Batch): string =>
   changes.length === 1

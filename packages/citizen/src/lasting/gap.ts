@@ -1,10 +1,43 @@
-import { ParliamentError, placeOf, quoted } from '@paxon/wire'
+/**
+ * A consumer's one rule for gaps. **Its results are those of the changes up to its stored cursor, unless that cursor
+ * leads to the state.** Such a cursor ends in `.state` or is of another parliament, and it is the only record of the
+ * duty to rebuild. No change is handled on top of it. Only a finished `onGap` replaces it, or an operator.
+ *
+ * The duty is stored before `onGap` runs (consumer.ts), when a priest corrects its events, and when the citizen has
+ * switched parliaments. The last two need no lock: storing the duty is always safe, and it fails every commit that is
+ * in flight, since each depends on the cursor's version. Missing changes alone store nothing, as they may turn up.
+ */
+import { cursorOf, ParliamentError, placeOf, quoted } from '@paxon/wire'
 import { get } from '../keys/get-and-delete.js'
+import { put } from '../keys/put-cas-increment.js'
 import type { Parts } from '../parts.js'
 import { pause } from '../signals.js'
 import { progressIn } from './backlog.js'
-import type { Order } from './job.js'
+import type { Job, Order } from './job.js'
 import { type AttemptLimits, retrying } from './retry-loop.js'
+
+/**
+ * Stores the duty to rebuild in the background. It goes on after the lock is lost or the call has ended, until the
+ * citizen is closed.
+ */
+export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correction' | 'switch'): void {
+  const [{ calls, search, end }, { name, deadlineMs }] = [parts, order]
+  const limits = { deadlineMs, failFast: false } as const
+  let { parliament } = search.lastSeen
+  const store = async () => {
+    if (after === 'switch') {
+      const { value } = await get(calls, name, limits)
+      const place = placeOf(progressIn(value ?? '')?.cursor)
+      parliament = search.lastSeen.parliament
+      // A missing cursor was lost with the changes. One of this parliament is no proof of a rebuild: an instance that
+      // started after the switch may have found none, and begun at the present.
+      if (value !== null && (place?.parliament !== parliament || place.decree === null)) return
+    }
+    await put(calls, name, cursorOf(parliament, null), limits)
+  }
+  const storing = retrying(parts, { onError: order.listener }, () => end.admit(store))
+  job.storing = Promise.all([job.storing, storing.catch((error) => job.giveUp(error))])
+}
 
 /**
  * How often, in ms, to check whether another instance of the consumer has moved the cursor past a gap in the history.
@@ -19,7 +52,7 @@ type Limits = Omit<AttemptLimits, 'failFast'>
  */
 export async function untilNoGap(parts: Parts, order: Order, stored: string, limits: Limits): Promise<void> {
   const { signal } = limits
-  // Check each new cursor: another instance's `onGap` moves it before it runs, and moves it back if it throws.
+  // Check each new cursor, since another instance also changes it when it stores the duty to rebuild.
   for (let now = stored; !signal.aborted; ) {
     const [checked, cursor] = [now, progressIn(now)?.cursor]
     // Repeat a check that fails in an outage, since it says nothing about the gap.
@@ -55,13 +88,15 @@ async function hasGap(parts: Parts, order: Order, cursor: string, limits: Limits
  * Watches a consumer's keys from a cursor on, with the longer of the consumer's and the citizen's deadlines. A short
  * deadline that suits the consumer's transactions may not give a priest enough time to read its history.
  */
-export function watchAfter({ calls, watches }: Parts, { topic }: Order, after: string, limits: Limits) {
-  const deadlineMs = Math.max(calls.deadlineMs(), calls.deadlineMs(limits.deadlineMs))
-  return watches.watch(topic, { after, signal: limits.signal, deadlineMs })
+export function watchAfter(parts: Parts, { topic }: Order, after: string, limits: Limits, onCorrection?: () => void) {
+  const deadlineMs = Math.max(parts.calls.deadlineMs(), parts.calls.deadlineMs(limits.deadlineMs))
+  return parts.watches.watch(topic, { after, signal: limits.signal, deadlineMs }, onCorrection)
 }
 
-export const gapError = (name: string): ParliamentError =>
+export const gapError = (name: string, cursor: string | null): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
-    `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore, or a priest has found that it may have sent wrong ones. Give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
+    placeOf(cursor)?.decree === null
+      ? `The results of the consumer ${quoted(name)} must be rebuilt: an onGap has not finished, a priest may have sent wrong changes, or the parliament was restored. Give onGap to rebuild them from the state. Or repair them yourself and delete that key, which skips all changes until the consumer starts again.`
+      : `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore. If a priest that is down has them, start the consumer again when it is back. Otherwise give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
   )

@@ -22,6 +22,7 @@ export interface Order {
   readonly listener: (error: ParliamentError) => void
   readonly maxBatch: number
   readonly retryMs: number
+  readonly deadlineMs: number | undefined
   /** How long a batch should take. */
   readonly batchMs: number
 }
@@ -31,6 +32,8 @@ export class Job {
   readonly size = new BatchSizes()
   /** Whether the program has called `end`, or is disposing its citizen. */
   isEnding = false
+  /** Resolves when `storeDuty` has no write left to make. */
+  storing: Promise<unknown> = Promise.resolve()
   /** How often the change after `cursor` has timed out. */
   late: { readonly cursor: string | null; readonly attempts: number } | null = null
   /** When the handler first threw on the change after `cursor`, and how often. */

@@ -95,12 +95,18 @@ export class OpenWatches {
     this.#options = options
   }
 
-  watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
+  /** @param onCorrection called as soon as a priest says that the events so far may have been wrong */
+  watch(
+    what: Watched,
+    options: WatchOptions = {},
+    onCorrection = () => {},
+  ): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
     return this.#follow(RELAYED in options ? KINDS.relayed : KINDS.changes, topic, options, {
       ...this.#eventsOfKeys(topic),
       seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
+      onCorrection,
     })
   }
 

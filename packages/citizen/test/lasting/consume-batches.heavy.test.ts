@@ -160,8 +160,9 @@ test('the cursor passes a gap only after onGap has dealt with the whole state', 
   const cursor = `p${'f'.repeat(32)}.1+2`
   await soon(bob.putAll([['c', cursor], ...orders(6).map(([key]) => [key, 'x'.repeat(400_000)] as const)]))
   await expect(soon(consume(count))).rejects.toMatchObject({ code: 'STATE_GONE' })
-  await expect(soon(consume(count, { onGap: () => Promise.reject(new Error('no')) }))).rejects.toThrow('no')
   expect(await read('c')).toBe(cursor)
+  await expect(soon(consume(count, { onGap: () => Promise.reject(new Error('no')) }))).rejects.toThrow('no')
+  expect(await read('c')).toMatch(/\.state$/)
   void consume(count, {
     onGap: ({ entries }, lock) =>
       bob.putAll(
@@ -173,6 +174,15 @@ test('the cursor passes a gap only after onGap has dealt with the whole state', 
       ),
   })
   await comesTo('count', '7')
+})
+
+test('a duty to rebuild that is stored during onGap outlasts that run', async () => {
+  const { island, bob, soon, consume, read } = await setUp()
+  await soon(bob.put('c', `p${'f'.repeat(32)}.1`))
+  const onGap = jest.fn().mockImplementationOnce(() => bob.get('c').then(({ value }) => bob.put('c', `${value}`)))
+  void consume(count, { onGap, onError() {} })
+  await island.pass(3_000)
+  expect([onGap.mock.calls.length, await read('c')]).toEqual([2, expect.stringMatching(/\.\d+$/)])
 })
 
 test('a change is handled once although an outage has used up its deadline', async () => {

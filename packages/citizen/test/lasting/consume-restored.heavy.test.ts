@@ -1,8 +1,16 @@
+import type { Citizen } from '@paxon/citizen'
 import { restore } from '@paxon/god'
 import { SimulatedDisk } from '@paxon/ledger'
+import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { count, type Handle } from '../../../../testing/citizen/consumers.js'
 import { Island } from '../../../../testing/priest/island.js'
+
+async function backUp(citizen: Citizen): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = []
+  for await (const piece of citizen.backup()) pieces.push(piece.slice())
+  return Buffer.concat(pieces)
+}
 
 /** Stops all priests, and starts them again from a backup. */
 async function restoreFrom(island: Island, file: Uint8Array): Promise<void> {
@@ -34,14 +42,10 @@ test('a consumer commits nothing from the backlog of the former parliament', asy
     onError() {},
   })
   await island.pass(1_000)
-  const pieces: Uint8Array[] = []
-  const backUp = async () => {
-    for await (const piece of citizen.backup()) pieces.push(piece)
-  }
-  await soon(backUp())
+  const file = await soon(backUp(citizen))
   await soon(citizen.put('o/1', 'not in the backup'))
   await island.pass(8_000)
-  await restoreFrom(island, Buffer.concat(pieces))
+  await restoreFrom(island, file)
   await soon(citizen.get('any'))
   isBroken = false
   await island.pass(10_000)
@@ -49,4 +53,59 @@ test('a consumer commits nothing from the backlog of the former parliament', asy
   expect(onGap).toHaveBeenCalledTimes(1)
   citizen.close()
   await soon(consuming)
+})
+
+describe('a restore removes the cursor of a running consumer', () => {
+  /** Each instance keeps the same index outside the store. The first has handled an order that the backup lacks. */
+  async function setUp(hasOnGap: boolean) {
+    const island = await Island.founded('alpha', 'beta', 'gamma')
+    const soon = <T>(call: Promise<T>) => settled(island, call, 60_000)
+    const program = (host: string) =>
+      citizenOf(island, island.names, { network: new MemoryNetwork(island.hub, host), followRestore: true })
+    const shop = program('shop')
+    const file = await soon(backUp(shop))
+    let index: string[] = []
+    const start = (host: string) =>
+      program(host).consume('c', { prefix: 'o/' }, (changes) => index.push(...changes.map(({ key }) => key)), {
+        onGap: hasOnGap ? ({ entries }) => (index = entries.map(({ key }) => key)) : undefined,
+        onError() {},
+      })
+    const first = start('first')
+    const ending = Promise.allSettled([first])
+    await soon(Promise.resolve(first.ready))
+    await soon(shop.put('o/undone', ''))
+    await island.until(() => index.length === 1)
+    async function restoreAndWrite() {
+      await restoreFrom(island, file)
+      await soon(shop.get('any'))
+      await soon(shop.put('o/new', ''))
+    }
+    return { island, soon, shop, start, ending, restoreAndWrite, index: () => index }
+  }
+
+  test('which rebuilds its results', async () => {
+    const { island, restoreAndWrite, index } = await setUp(true)
+    await restoreAndWrite()
+    await island.pass(15_000)
+    expect(index()).toEqual(['o/new'])
+  })
+
+  test('which rejects without onGap, and so does the next call', async () => {
+    const { soon, start, ending, restoreAndWrite } = await setUp(false)
+    await restoreAndWrite()
+    expect(await soon(ending)).toMatchObject([{ reason: { code: 'STATE_GONE' } }])
+    await expect(soon(start('second'))).rejects.toMatchObject({ code: 'STATE_GONE' })
+  })
+
+  test('and a new instance has begun at the present before the old one is back', async () => {
+    const { island, soon, start, restoreAndWrite, index } = await setUp(true)
+    for (const name of island.names) island.hub.cut('first', name)
+    await restoreAndWrite()
+    await soon(Promise.resolve(start('second').ready))
+    await island.pass(2_000)
+    expect(index()).toEqual(['o/undone'])
+    for (const name of island.names) island.hub.mend('first', name)
+    await island.pass(30_000)
+    expect(index()).toEqual(['o/new'])
+  })
 })

@@ -282,6 +282,25 @@ test('a watch skips nothing if the only priest with the changes ends an outage',
   expect(await read(cursor)).toEqual(numbers(30))
 })
 
+test('a watch gets its changes from a priest that is cut off from the others', async () => {
+  const { island, citizen, soon, write, read, restart, cursor } = await setUp(OFTEN, ALL)
+  await write(3)
+  // The others' history begins well after the last of these changes.
+  for (let i = 0; i < 30; i++) await soon(citizen.put('other', ''))
+  await island.pass(500)
+  for (const host of [island.host('alpha'), island.host('beta')])
+    await restart(host, () => filesOf(host, 'notes').map((file) => host.disk.remove(file)))
+  for (const name of ['alpha', 'beta']) {
+    island.hub.cut(name, 'gamma')
+    island.hub.cut('gamma', name)
+  }
+  await island.pass(3_000)
+  await write(1)
+  const reader = citizenOf(island, ALL)
+  await soon(reader.get('k'))
+  expect(await read(cursor, reader)).toEqual(numbers(4))
+})
+
 test('a cursor gives the state if it is of another parliament, and may come from a file', async () => {
   const { citizen, write, read, cursor } = await setUp()
   await write(2)
@@ -431,7 +450,7 @@ async function setUpGap() {
   return { ...all, consume }
 }
 
-test.each(['an abort', 'a transient error'])(
+test.each(['an abort', 'a transient error', 'an error of its own'])(
   'a consumer handles no change on top of an unfinished onGap, although the changes have come back: %s',
   async (cause) => {
     const { island, citizen, soon, write, restart, consume } = await setUpGap()
@@ -439,7 +458,8 @@ test.each(['an abort', 'a transient error'])(
     const rebuild: OnGap = ({ entries }, lock) => citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock })
     const onGap: OnGap = async (state, lock) => {
       await rebuild(state, lock)
-      if (cause !== 'an abort') throw new ParliamentError('NO_PRESIDENT', 'not now')
+      if (cause === 'an error of its own') throw new Error('the search index is away')
+      if (cause === 'a transient error') throw new ParliamentError('NO_PRESIDENT', 'not now')
       stop.abort()
       throw stop.signal.reason
     }
@@ -454,16 +474,12 @@ test.each(['an abort', 'a transient error'])(
   },
 )
 
-test('a consumer whose onGap refuses a gap keeps its cursor, and handles the changes when they return', async () => {
+test('a consumer without onGap keeps its cursor at a gap, and handles the changes when they return', async () => {
   const { island, citizen, soon, restart, cursor, consume } = await setUpGap()
-  const reason = new Error('each change is needed')
-  const onGap = () => Promise.reject(reason)
-  const onError = jest.fn()
-  expect(await soon(Promise.allSettled([consume({ onGap, onError })]))).toEqual([{ status: 'rejected', reason }])
-  expect(onError).not.toHaveBeenCalled()
+  await expect(soon(consume({}))).rejects.toMatchObject({ code: 'STATE_GONE' })
   expect(await soon(citizen.get('consumer'))).toMatchObject({ value: cursor })
   await restart(island.host('gamma'))
-  void consume({ onGap })
+  void consume({})
   await island.pass(5_000)
   expect(await soon(citizen.get('count'))).toMatchObject({ value: '30' })
   citizen.close()
@@ -523,41 +539,17 @@ test.each([
   for (const each of [citizen, second, holder, nextHolder]) each.close()
 })
 
-test.each([0, 1, 2])('a consumer that moves its cursor back rejects, despite an outage after %i ms', async (ms) => {
-  const { island, citizen, soon, consume } = await setUpGap()
-  let [runs, hasRejected] = [0, false]
-  const onGap: OnGap = async ({ entries }, lock) => {
-    await citizen.put('count', `${Number(entries[0]?.value) + 1}`, { lock })
-    if (runs++ === 0) throw new Error('a bug')
-  }
-  consume({ onGap }).catch(() => {
-    hasRejected = true
-  })
-  await island.until(() => runs === 1)
-  await island.pass(ms)
-  for (const name of ['alpha', 'beta']) island.host(name).kill()
-  await island.pass(30_000)
-  for (const name of ALL) void island.host(name).start(OFTEN)
-  await island.pass(40_000)
-  expect(await soon(citizen.get('count'))).toMatchObject({ value: '30' })
-  expect(runs).toBe(hasRejected ? 1 : 2)
+test.each(['writes', 'deletes'])('an operator who %s the cursor ends the duty to rebuild', async (what) => {
+  const { island, citizen, soon, write, restart, cursor, consume } = await setUpGap()
+  await expect(soon(consume({ onGap: () => Promise.reject(new Error('a bug')) }))).rejects.toThrow('a bug')
+  await restart(island.host('gamma'))
+  await expect(soon(consume({}))).rejects.toThrow('must be rebuilt')
+  await soon<unknown>(what === 'writes' ? citizen.put('consumer', cursor) : citizen.delete('consumer'))
+  await soon(Promise.resolve(consume({}).ready))
+  await write(1)
+  await island.pass(5_000)
+  expect(await soon(citizen.get('count'))).toMatchObject({ value: what === 'writes' ? '31' : '1' })
   citizen.close()
-})
-
-test('a consumer that has moved its cursor back rejects, although its lock is lost before the release', async () => {
-  const { citizen, soon, consume } = await setUpGap()
-  const onGap = jest.fn(async () => {
-    const { holders } = await citizen.lockStatus('consumer')
-    const freeAfterCommit = (call: unknown) => {
-      if (Object(call).kind !== 'petition') return
-      unsubscribe('paxon:call:end', freeAfterCommit)
-      for (const { lease, token } of holders) void citizen.freeLock('consumer', { lease, token })
-    }
-    subscribe('paxon:call:end', freeAfterCommit)
-    throw new Error('a bug')
-  })
-  await expect(soon(consume({ onGap }))).rejects.toThrow('a bug')
-  expect(onGap).toHaveBeenCalledTimes(1)
 })
 
 test('a consumer that is stopped during its gap check makes no further calls', async () => {

@@ -1,4 +1,6 @@
+import type { ConsumeOptions } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -143,3 +145,76 @@ test.each(['a pause', 'the checksum of a restarted peer'])(
     reader.close()
   },
 )
+
+describe('a consumer that has committed a wrong change', () => {
+  async function setUpConsumer() {
+    const all = await setUp()
+    const { island, done, writer, reader } = all
+    const copies: unknown[] = []
+    void (async () => {
+      for await (const event of writer.watch({ key: 'copy' }))
+        if (event.kind === 'change') copies.push(event.changes[0]?.value)
+    })()
+    /** Copies `epoch`. `atOther` runs in each batch with another key. */
+    const consume = (options: ConsumeOptions, atOther: () => unknown = () => {}) =>
+      reader.consume(
+        'c',
+        { prefix: 'epoch' },
+        async (changes, tx) => {
+          for (const { key, value } of changes) await (key === 'epoch' ? tx.put('copy', `${value}`) : atOther())
+        },
+        { onError() {}, maxBatch: 1, ...options },
+      )
+    const onGap: ConsumeOptions['onGap'] = ({ entries }, lock) => reader.put('copy', `${entries[0]?.value}`, { lock })
+    const cursor = async () => (await done(writer.get('c'))).value
+    const sleep = (ms: number) => new Promise<void>((resolve) => island.clock.after(ms, resolve))
+    return { ...all, copies, consume, onGap, cursor, sleep }
+  }
+
+  test('rejects each call without onGap, until one with onGap has rebuilt its results', async () => {
+    const { island, done, reader, goWrong, copies, consume, onGap } = await setUpConsumer()
+    const first = Promise.allSettled([consume({})])
+    await goWrong()
+    expect(await done(first)).toMatchObject([{ reason: { code: 'STATE_GONE' } }])
+    expect(await failure(island, consume({}))).toEqual(said('STATE_GONE', 'none', /must be rebuilt/))
+    void consume({ onGap })
+    await island.pass(5_000)
+    expect(copies).toEqual(['51', '11'])
+    reader.close()
+  })
+
+  test.each(['succeeds', 'fails'])('stores the correction during a slow batch, which then %s', async (ending) => {
+    const { island, done, writer, reader, law, follower, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
+    let isRunning = false
+    void consume({ onGap }, async () => {
+      isRunning = true
+      await sleep(8_000)
+      isRunning = false
+      if (ending === 'fails') throw new ParliamentError('NO_PRESIDENT', 'not now')
+    })
+    await island.pass(500)
+    Reflect.get(law, 'entries').get('epoch').value = '50'
+    await done(Promise.all([writer.increment('epoch'), writer.put('epoch/other', '')]))
+    await island.until(() => follower.log.some((line) => line.startsWith('law is back')))
+    await island.pass(500)
+    expect([isRunning, copies, await cursor()]).toEqual([true, ['51'], expect.stringMatching(/\.state$/)])
+    await island.pass(15_000)
+    expect(copies).toEqual(['51', '11'])
+    reader.close()
+  })
+
+  test('runs onGap again if its state was wrong', async () => {
+    const { island, done, writer, reader, law, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
+    await done(writer.put('c', `p${'f'.repeat(32)}.1`))
+    Reflect.get(law, 'entries').get('epoch').value = '50'
+    void consume({ onGap: (state, lock) => sleep(8_000).then(() => onGap(state, lock)) })
+    await island.pass(500)
+    await done(writer.increment('epoch'))
+    await island.until(() => copies.length === 1)
+    await island.pass(1_000)
+    expect(await cursor()).toMatch(/\.state$/)
+    await island.pass(15_000)
+    expect([copies, await cursor()]).toEqual([['50', '11'], expect.stringMatching(/\.\d+$/)])
+    reader.close()
+  })
+})

@@ -15,7 +15,7 @@ export interface CatchUpOptions {
    * @returns the bytes sent
    */
   readonly sendState: (reader: Watch) => number
-  /** Called when a `history` or `past` watch has advanced, possibly to its end. */
+  /** Called when a watch has advanced, a `history` or `past` watch possibly to its end. */
   readonly advanced: (reader: Watch, after: number) => void
 }
 
@@ -202,7 +202,7 @@ export class CatchUp {
       return false
     })
     reader.after = unsent === undefined ? to : unsent.number - 1
-    if (ends) this.options.advanced(reader, reader.after)
+    this.options.advanced(reader, reader.after)
     return bytes
   }
 }
