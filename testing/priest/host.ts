@@ -243,7 +243,7 @@ export class Host {
   }
 }
 
-const hex = (chance: () => number, bytes: number): string => {
+export const hex = (chance: () => number, bytes: number): string => {
   let text = ''
   for (let i = 0; i < bytes; i++) {
     text += Math.floor(chance() * 256)

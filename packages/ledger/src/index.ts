@@ -35,11 +35,13 @@ export {
   type Disk,
   type DiskFile,
   errorCode,
+  finished,
   isDiskFullError,
   isFileError,
   isTemporaryError,
   readSkippingBadSectors,
   writeAll,
+  writeText,
 } from './disk/disk.js'
 export { IGNORE_FILE, isKeptOutOfGit, keepOutOfGit } from './disk/keep-out-of-git.js'
 export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-lock.js'
@@ -52,5 +54,6 @@ export { archivesIn } from './opening/archives.js'
 export * from './opening/open-ledger.js'
 export type { LedgerFolders } from './opening/opening-cases.js'
 export * from './opening/read-ledger.js'
+export * from './predecessors.js'
 export type { NotedLaw } from './snapshots/file-notes.js'
 export type { SnapshotInfo, SnapshotStore, SnapshotWriter } from './snapshots/snapshot-store.js'

@@ -1,10 +1,11 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
+import { encodeEnvelope } from '@paxon/law'
 import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { temporaryFolder } from '../../../testing/folder.js'
-import { backupOf, LEASED } from '../../../testing/god/backups.js'
+import { backupOf, beginningOf, LEASED } from '../../../testing/god/backups.js'
 import { backup } from '../src/commands/backup.js'
 import { run } from '../src/index.js'
 import { howToStart } from '../src/output/how-to-start.js'
@@ -72,6 +73,32 @@ test('of a folder, restore takes the highest decree at any depth and date, and p
   writeFileSync(join(folder, named(2027)), '')
   expect(await restoreFolder()).toBe(2)
   expect(printed).toContain(`${named(2027)} is empty`)
+})
+
+test('a backup with accounts is restored only with --new-secrets or --keep-secrets', async () => {
+  const folder = temporaryFolder()
+  const terms = { read: [], write: ['billing/'], rate: null, bandwidth: null, salts: ['ab'.repeat(32)] }
+  const decrees = [
+    encodeEnvelope({ kind: 'raise', level: 9 }),
+    encodeEnvelope({ kind: 'account', after: 0, name: 'billing', terms }),
+  ]
+  writeFileSync(join(folder, 'backup'), backupOf({ level: 9 }, decrees))
+  const restoreWith = async (...flags: string[]) => {
+    printed = ''
+    const code = await run(['restore', join(folder, 'backup'), '--dir', join(folder, `to${flags.join('')}`), ...flags])
+    return `${code} ${printed}`
+  }
+  expect(await restoreWith()).toMatch(/^2.*accounts billing.*Give --new-secrets.*or --keep-secrets.*either way/)
+  expect(await restoreWith('--new-secrets', '--keep-secrets')).toMatch(/^2.*not both/)
+  expect(readdirSync(folder)).toEqual(['backup'])
+  expect(await restoreWith('--new-secrets')).toMatch(/^0.*billing\. Their old URLs have ended/s)
+  expect(await restoreWith('--keep-secrets')).toMatch(/^0.*billing\. With the same main secret/s)
+  const saltsAfter = (flag: string) =>
+    beginningOf(new NodeDisk(), join(folder, `to${flag}`, 'alpha')).executor.accounts.all[0]?.secrets.map(
+      ({ salt }) => salt,
+    )
+  expect(saltsAfter('--keep-secrets')).toEqual(terms.salts)
+  expect(saltsAfter('--new-secrets')).toEqual([expect.not.stringContaining('abababab')])
 })
 
 test('a restored island is audited, also where the ledger of one priest has begun anew', async () => {

@@ -59,6 +59,7 @@ export {
 export {
   EXIT_INVARIANT,
   EXIT_LEDGER,
+  EXIT_USAGE,
   MemoryNote,
   type Stopped,
   StoppedBeforeError,

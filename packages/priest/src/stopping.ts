@@ -153,7 +153,9 @@ function parse(bytes: Uint8Array): Stopped {
 /** Thrown when STOPPED.json prevents a start. Its message repeats the original failure and says what to do. */
 export class StoppedBeforeError extends ParliamentError {
   constructor({ exit, why }: Stopped) {
-    const code = exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
-    super(code, `this priest stopped before: ${why}; find out why, then start it with the option \`resume\``)
+    // A priest whose parliament was replaced leaves a note with `EXIT_USAGE`, which has its own advice.
+    const code = exit === EXIT_USAGE ? 'USAGE' : exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
+    const advice = code === 'USAGE' ? '' : '; find out why, then start it with the option `resume`'
+    super(code, `this priest stopped before: ${why}${advice}`)
   }
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { addressSchema, birthSchema, foundingSchema, lawSchema } from './founding-schemas.js'
 import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import { nameSchema, numberSchema, parseHeadAs, recordSchema, versionsSchema } from './schemas.js'
+import { nameSchema, numberSchema, parliamentSchema, parseHeadAs, recordSchema, versionsSchema } from './schemas.js'
 import { object } from './without-eval.js'
 
 /** Identifies one run of a priest's process: 16 random hex digits, generated at startup. */
@@ -32,6 +32,8 @@ export const peerHelloSchema = object({
   birth: birthSchema,
   /** The parliament that the sender belongs to; null while it has not been founded. */
   founding: foundingSchema.nullable(),
+  /** The parliaments that the sender's has replaced, by `refound` or `adopt`. Omitted if it knows of none. */
+  predecessors: z.array(parliamentSchema).max(64).optional(),
   law: lawSchema,
   /** Describes a user-defined law. Omitted with the built-in law (docs/internals/LAWS.md). */
   ownLaw: object({

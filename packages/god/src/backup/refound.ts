@@ -20,8 +20,10 @@ import {
   type Disk,
   doubtedLedgersIn,
   isFileError,
+  joinedPredecessors,
   type LedgerFolders,
   type LedgerReading,
+  predecessorsIn,
   readLedger,
   readSnapshot,
   type SnapshotInfo,
@@ -107,12 +109,12 @@ export interface Refounded extends WrittenIsland {
 /**
  * Creates a new parliament from the surviving ledgers of one that has permanently lost its majority. Applies the
  * decrees known to have passed, and for other numbers the vote with the highest ballot.
- * @throws ParliamentError USAGE if the ledgers do not belong together, or a majority is still running; BAD_REQUEST for
- * an invalid option
+ * @throws ParliamentError USAGE if the ledgers do not belong together, a majority is still running, or the option
+ * `secrets` or `above` is needed; BAD_REQUEST for an invalid option
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('refound', wanted, OPTIONS)
-  const { folders, dir, priests, endLeases = false, gone = [], ...given } = wanted
+  const { folders, dir, priests, endLeases = false, secrets, above, gone = [], ...given } = wanted
   if (!Array.isArray(gone)) throw badRequest(`gone is ${nameValue(gone)}: give a list of names, or leave it out.`)
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)
@@ -145,9 +147,14 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     // The lost priests may have voted for up to `alpha` (the pipeline depth) decrees beyond the last one found.
     lastNumber: executor.number + founding.alpha,
     priests: executor.membership.seats.map(({ name }) => nameOf(name)),
+    isComplete: found.isMajority,
+    predecessors: joinedPredecessors(
+      [founding.parliament],
+      ...remains.map(({ folder }) => predecessorsIn(disk, folder, founding.parliament)),
+    ),
   }
   const names = priestNames(priests ?? old.priests)
-  const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases }, options)
+  const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases, secrets, above }, options)
   return { ...island, from: { parliament: founding.parliament, ...found }, ...left }
 }
 

@@ -3,6 +3,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
 import { type BackupFile, BackupSource } from './backup-source.js'
+import { ABOVE_MAX } from './first-number.js'
 import {
   ISLAND_OPTIONS,
   type IslandWriterOptions,
@@ -29,11 +30,12 @@ export interface Restored extends WrittenIsland {
 /**
  * Creates a new parliament from a backup by writing a folder for each priest. Start them with `parliament up --dir`, or
  * copy each folder to its machine and run `parliament priest`.
- * @throws ParliamentError USAGE if the backup is damaged or `dir` is not empty; BAD_REQUEST for an invalid option
+ * @throws ParliamentError USAGE if the backup is damaged, `dir` is not empty, or the option `secrets` or `above` is
+ * needed; BAD_REQUEST for an invalid option
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('restore', options, OPTIONS)
-  const { file, dir, priests, endLeases = false, onRead, ...given } = options
+  const { file, dir, priests, endLeases = false, secrets, above, onRead, ...given } = options
   if (typeof file !== 'string' && !(file instanceof Uint8Array) && !(Symbol.asyncIterator in Object(file)))
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
   const source = new BackupSource(file)
@@ -42,8 +44,9 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     const names = priests === undefined ? oldNames : priestNames(priests)
     const old = { snapshot: source.snapshot(onRead), bytes, law, alpha, lastNumber: decree, priests: oldNames }
     const island = await writeIslandWith(
-      old,
-      { dir: resolve(dir), names, endLeases },
+      // A restore may be a rehearsal, so only `adopt` records that it replaces the old parliament.
+      { ...old, isComplete: false, predecessors: [] },
+      { dir: resolve(dir), names, endLeases, secrets, above },
       { ...nodeIslandWriter(), ...definedOf(given) },
     )
     return { ...island, from: { parliament, decree } }
@@ -60,11 +63,15 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
  */
 export function checkIslandOptions(call: string, options: NewIslandOptions, names: OptionNames): void {
   checkOptionsOf(call, options, names)
-  const { dir, priests, endLeases = false } = options
+  const { dir, priests, endLeases = false, secrets = 'keep', above = 0 } = options
   if (typeof dir !== 'string' || dir === '') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
   if (priests !== undefined && !Array.isArray(priests))
     throw badRequest(`priests is ${nameValue(priests)}: give a list of names, such as ["alpha"], or leave it out.`)
   if (typeof endLeases !== 'boolean') throw badRequest(`endLeases is ${nameValue(endLeases)}: give true or false.`)
+  if (secrets !== 'new' && secrets !== 'keep')
+    throw badRequest(`secrets is ${nameValue(secrets)}: give "new" or "keep".`)
+  if (!Number.isInteger(above) || above < 0 || above > ABOVE_MAX)
+    throw badRequest(`above is ${nameValue(above)}: give a whole number up to ${ABOVE_MAX}.`)
 }
 
 /** @throws ParliamentError USAGE */

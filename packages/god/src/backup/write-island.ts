@@ -1,13 +1,24 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { firstStateInPieces, type OldLeases, type Pieces } from '@paxon/law'
-import { asErrno, DISK_RESERVE_BYTES, type Disk, IGNORE_FILE, isDiskFullError, NodeDisk, writeAll } from '@paxon/ledger'
+import { firstStateInPieces, type OldLeases, type Pieces, SALT_BYTES } from '@paxon/law'
+import {
+  asErrno,
+  DISK_RESERVE_BYTES,
+  type Disk,
+  finished,
+  IGNORE_FILE,
+  isDiskFullError,
+  NodeDisk,
+  recordPredecessors,
+  writeText,
+} from '@paxon/ledger'
 import { birthOf, type Founding, type Name } from '@paxon/synod'
 import { type OptionNames, ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
 import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.js'
 import { nodeRandomHex } from '../random-hex.js'
-import { finished, type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
+import { firstNumber } from './first-number.js'
+import { type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
 
 // Creates a parliament with an initial state by writing its island, the folder that holds all its priests' folders.
 
@@ -20,6 +31,10 @@ export interface OldState extends Pick<Founding, 'law' | 'alpha'> {
   /** The highest decree number that the old parliament is known to have assigned. */
   readonly lastNumber: number
   readonly priests: readonly Name[]
+  /** Whether the state is known to have every decree that the old parliament passed. */
+  readonly isComplete: boolean
+  /** The parliaments whose priests must stop if they meet the new one. */
+  readonly predecessors: readonly string[]
 }
 
 /** Options for the new parliament that `restore` or `refound` writes. */
@@ -30,10 +45,20 @@ export interface NewIslandOptions {
   readonly priests?: readonly string[] | undefined
   /** Drop all leases, with their locks and keys. Otherwise each lease restarts with its full time to live. */
   readonly endLeases?: boolean | undefined
+  /**
+   * Whether the accounts get new secrets, or keep those of the old state, which may have been revoked since. Required
+   * if the state has accounts, unless `refound` knows that it has lost no decree.
+   */
+  readonly secrets?: 'new' | 'keep' | undefined
+  /**
+   * A number that all new versions and fencing tokens must exceed. Required if the old state's decree numbers lie in
+   * the future of this clock, from which the new ones otherwise derive.
+   */
+  readonly above?: number | undefined
 }
 
 /** {@link NewIslandOptions} after validation. */
-interface NewIsland {
+interface NewIsland extends Pick<NewIslandOptions, 'secrets' | 'above'> {
   readonly dir: string
   readonly names: readonly Name[]
   readonly endLeases: boolean
@@ -52,6 +77,8 @@ export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions>
   dir: true,
   priests: true,
   endLeases: true,
+  secrets: true,
+  above: 'rare',
   disk: 'rare',
   removeFolder: 'rare',
   later: 'rare',
@@ -84,38 +111,32 @@ export interface WrittenIsland {
   readonly revision?: number
   /** The leases and locks that the old parliament had. */
   readonly leases: OldLeases
-  /** The names of the accounts, restored unchanged from the old state. Omitted if there are none. */
+  /** The names of the accounts, with the rights that they had in the old state. Omitted if there are none. */
   readonly accounts?: readonly string[]
-  /**
-   * @internal The date from which the old decree numbers derive, if it lies in this clock's future. The new numbers
-   * then merely continue from the old state, and may repeat later ones of the old parliament.
-   */
-  readonly clockBehindUntil?: string
 }
-
-/**
- * A restored parliament numbers its decrees from the Unix time in seconds times this factor. Key versions and fencing
- * tokens come from decree numbers, and must never repeat. Continuing from the backup's last number could repeat those
- * that the old parliament assigned after the backup.
- */
-const NUMBERS_PER_SECOND = 2 ** 21
 
 /**
  * Writes the folders of a new parliament whose initial state is `old`.
  *
- * @throws ParliamentError USAGE if `dir` is not empty or cannot be written
+ * @throws ParliamentError USAGE if `dir` is not empty or cannot be written, or `secrets` or `above` is needed
  * @throws RangeError if the state is not a valid snapshot
  */
 export async function writeIslandWith(
   old: OldState,
-  { dir, names, endLeases }: NewIsland,
+  { dir, names, endLeases, secrets, above }: NewIsland,
   options: IslandWriterOptions,
 ): Promise<WrittenIsland> {
   const { disk, randomHex, unixMs } = options
-  const [second, oldSecond] = [Math.floor(unixMs() / 1_000), Math.floor(old.lastNumber / NUMBERS_PER_SECOND)]
-  const decree = Math.max(old.lastNumber + 1, second * NUMBERS_PER_SECOND)
+  const decree = firstNumber(old.lastNumber, unixMs(), above)
   const roll = names.map((name) => ({ name, incarnation: 1, birth: birthOf(randomHex(8)), weight: 1 }))
-  const first = await firstStateInPieces(old.snapshot, { number: decree, seats: roll, law: old.law.name, endLeases })
+  const first = await firstStateInPieces(old.snapshot, {
+    number: decree,
+    seats: roll,
+    law: old.law.name,
+    endLeases,
+    ...(secrets === 'new' && { drawSalt: () => randomHex(SALT_BYTES) }),
+  })
+  if (first.accounts.length > 0 && secrets === undefined && !old.isComplete) throw secretsUndecided(first.accounts)
   const parliament = randomHex(16)
   const founding: Founding = { parliament, roll, alpha: old.alpha, law: old.law, format: first.level }
   const neededBytes = DISK_RESERVE_BYTES + old.bytes * names.length
@@ -126,7 +147,9 @@ export async function writeIslandWith(
     await writeWhole(dir, options, async (folder) => {
       if (disk.freeBytes(folder) < neededBytes) throw refusal('its disk is too full', noRoom)
       await writeLedgers(folder, { founding, decree, snapshot: first.pieces }, options)
-      await writeFile(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament }))
+      if (old.predecessors.length > 0)
+        for (const name of names) await recordPredecessors(disk, join(folder, name), parliament, old.predecessors)
+      await writeText(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament }))
     })
   } catch (error) {
     if (error instanceof RangeError || (error instanceof ParliamentError && error.code === 'USAGE')) throw error
@@ -145,9 +168,14 @@ export async function writeIslandWith(
     ...(first.revision !== null && { revision: first.revision }),
     leases: first.leases(),
     ...(first.accounts.length > 0 && { accounts: first.accounts }),
-    ...(oldSecond > second && { clockBehindUntil: new Date(oldSecond * 1_000).toISOString() }),
   }
 }
+
+const secretsUndecided = (accounts: readonly string[]): ParliamentError =>
+  new ParliamentError(
+    'USAGE',
+    `the old state has the accounts ${accounts.join(', ')}, and their secrets may have been revoked since, so nothing was written. Give the option \`secrets: 'new'\` and then hand out new URLs, or the option \`secrets: 'keep'\` to let the URLs of that time work again. Removed accounts and wider rights return either way, but are useless to old secrets after the option \`secrets: 'new'\``,
+  )
 
 /**
  * Runs `write` in a temporary folder, and moves the result to `dir` once complete.
@@ -209,14 +237,4 @@ function requireEmpty(disk: Disk, dir: string): void {
       'USAGE',
       `there is something in ${dir} already (${found}): give the option \`dir\` a folder that is empty or does not exist yet`,
     )
-}
-
-async function writeFile(disk: Disk, path: string, text: string): Promise<void> {
-  const file = disk.create(path)
-  try {
-    writeAll(file, Buffer.from(text), 0)
-    await finished((done) => file.sync(done))
-  } finally {
-    file.close()
-  }
 }

@@ -1,4 +1,4 @@
-import { type Disk, type FileLedger, openLedger, type SnapshotWriter } from '@paxon/ledger'
+import { type Disk, type FileLedger, finished, openLedger, type SnapshotWriter } from '@paxon/ledger'
 import type { Founding, LedgerRecord, Seat } from '@paxon/synod'
 
 export interface LedgerWriterOptions {
@@ -38,12 +38,7 @@ export async function writeLedgers(
     for await (const piece of snapshot)
       await Promise.all(writers.map((writer) => finished((done) => writer.write(piece, done))))
     await Promise.all(writers.map((writer) => finished((done) => writer.finish((_, error) => done(error)))))
-    for (const { snapshots } of ledgers) {
-      snapshots.agree(decree)
-      // `agree` renames the snapshot file in the background. Reads queue behind that rename, so read one byte to wait
-      // for it.
-      await finished((done) => snapshots.read(decree, 0, 1, (_, error) => done(error)))
-    }
+    for (const { snapshots } of ledgers) await new Promise<void>((done) => snapshots.agree(decree, done))
   } finally {
     await Promise.all(ledgers.map(closed))
   }
@@ -74,6 +69,3 @@ const written = (ledger: FileLedger, records: readonly LedgerRecord[]): Promise<
   })
 
 const closed = (ledger: FileLedger): Promise<void> => new Promise((done) => ledger.close(done))
-
-export const finished = (begin: (done: (error: Error | null) => void) => void): Promise<void> =>
-  new Promise((resolve, reject) => begin((error) => (error === null ? resolve() : reject(error))))

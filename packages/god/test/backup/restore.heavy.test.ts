@@ -66,11 +66,11 @@ test('all priests begin with the state of the backup, in a parliament of their o
   expect(births.size).toBe(3)
 })
 
-test('other priests may take over, and a backup from the future gives out higher numbers all the same', async () => {
+test('other priests may take over, and a backup of this very second gives out higher numbers', async () => {
   const file = at('one.backup')
   writeFileSync(file, backupOf({ decree: FIRST + 17 }))
   const restored = await restore({ file, dir: at('others'), priests: ['ada', 'bob'], unixMs: () => UNIX_MS })
-  expect(restored).toMatchObject({ priests: ['ada', 'bob'], decree: FIRST + 18 })
+  expect(restored).toMatchObject({ priests: ['ada', 'bob'], decree: FIRST + 2 ** 21 })
   expect(beginningOf(disk, at('others/bob')).get('colour')).toMatchObject({ version: 2 })
 })
 
@@ -218,9 +218,24 @@ test.each([false, true])(
   },
 )
 
-test('says so if the numbers of the backup come from a clock that was ahead of this one', async () => {
+describe('if the numbers of the backup come from a clock that was ahead of this one', () => {
   const file = backupOf({ decree: FIRST + 5 })
-  const behindUntil = async (ms: number) =>
-    (await restore({ file, dir: at(`clock${ms}`), unixMs: () => UNIX_MS + ms })).clockBehindUntil
-  expect([await behindUntil(-1_000), await behindUntil(1_000)]).toEqual([new Date(UNIX_MS).toISOString(), undefined])
+  const restoreAt = (ms: number, above?: number) =>
+    restore({ file, dir: at(`clock${ms}-${above}`), priests: ['ada'], above, unixMs: () => UNIX_MS + ms })
+
+  test.each([undefined, FIRST + 5])('it writes nothing with `above` %s, and suggests a number', async (above) => {
+    const message = expect.stringMatching(new RegExp(`could repeat.*\`above\`.*such as ${FIRST + 5 + 1e10}$`))
+    await expect(restoreAt(-1, above)).rejects.toMatchObject({ code: 'USAGE', message })
+    expect(existsSync(at(`clock-1-${above}`))).toBe(false)
+  })
+
+  test('the new numbers exceed both `above` and the clock, and leave room in the same second', async () => {
+    const restored = [restoreAt(-1, FIRST + 900), restoreAt(0), restoreAt(2_000, 7), restoreAt(2_000, 2 * FIRST)]
+    const numbers = (await Promise.all(restored)).map(({ decree }) => decree)
+    expect(numbers).toEqual([FIRST + 900, FIRST + 2 ** 21, FIRST + 2 ** 22, 2 * FIRST])
+  })
+
+  test.each([-1, 0.5, 2 ** 53 - 1])('`above` cannot be %s', (above) =>
+    expect(restoreAt(0, above)).rejects.toMatchObject({ code: 'BAD_REQUEST' }),
+  )
 })

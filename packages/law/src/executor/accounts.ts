@@ -111,6 +111,17 @@ export class Accounts {
     return new Accounts(all, lastVersion, this.removedAt)
   }
 
+  /** Returns the accounts with one new secret in place of those that each has, as of decree `number`. */
+  withNewSecrets(number: number, drawSalt: () => string): Accounts {
+    let { lastVersion } = this
+    const all = this.all.map((account) => ({
+      ...account,
+      changedAt: number,
+      secrets: account.secrets.slice(0, 1).map(() => ({ salt: drawSalt(), version: ++lastVersion })),
+    }))
+    return new Accounts(all, lastVersion, this.removedAt)
+  }
+
   /** Returns the form used in snapshots and answers. */
   toJSON(): unknown[] {
     const rows = this.all.map(({ name, changedAt, secrets, ...rights }) => [

@@ -12,6 +12,8 @@ export interface FirstState {
   /** The decree number of the initial state. The new parliament's decrees have higher numbers. */
   readonly number: number
   readonly seats: readonly RollSeat[]
+  /** Generates a salt. If given, each account gets a new secret, since its old one may have been revoked since. */
+  readonly drawSalt?: () => string
 }
 
 /**
@@ -28,10 +30,10 @@ export function firstStateOf(
   return { snapshot: executor.snapshot(), level: executor.level }
 }
 
-function begunAnew(snapshot: Uint8Array, { number, seats }: FirstState): LawExecutor {
+function begunAnew(snapshot: Uint8Array, { number, seats, drawSalt }: FirstState): LawExecutor {
   const executor = new LawExecutor(new UnreadLaw(), { seats, alpha: 1 })
   executor.restore(snapshot)
-  executor.beginAnew(number, seats)
+  executor.beginAnew(number, seats, drawSalt)
   return executor
 }
 

@@ -504,9 +504,10 @@ export class LawExecutor {
   /**
    * Turns this state into the initial state of a new parliament, with the roll `seats` and decree numbers above
    * `number`. Sessions are dropped: the snapshot may lack their latest answers, so old citizens must not continue them.
+   * @param drawSalt if given, each account gets a new secret from it
    * @throws RangeError if decree numbers would be reused
    */
-  beginAnew(number: number, seats: readonly RollSeat[]): void {
+  beginAnew(number: number, seats: readonly RollSeat[], drawSalt?: () => string): void {
     if (number < this.lastNumber)
       throw new RangeError(`a parliament that begins at decree ${number} would repeat numbers up to ${this.lastNumber}`)
     this.lastNumber = number
@@ -514,7 +515,7 @@ export class LawExecutor {
     const { terms, accounts } = this
     this.rollHistory = new RollHistory({ ...this.first, seats })
     this.rollHistory.terms = { ...NO_TERMS, revision: terms.revision }
-    this.rollHistory.accounts = accounts
+    this.rollHistory.accounts = drawSalt === undefined ? accounts : accounts.withNewSecrets(number, drawSalt)
     this.followTerms()
   }
 

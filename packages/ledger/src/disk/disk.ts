@@ -150,6 +150,21 @@ export function writeAll(file: DiskFile, bytes: Uint8Array, offset: number): voi
   }
 }
 
+/** Runs an operation that reports its end to a callback, as the syncs of a {@link Disk} do. */
+export const finished = (begin: (done: (error: Error | null) => void) => void): Promise<void> =>
+  new Promise((resolve, reject) => begin((error) => (error === null ? resolve() : reject(error))))
+
+/** Creates a file with this text, and syncs its content but not its name. */
+export async function writeText(disk: Disk, path: string, text: string): Promise<void> {
+  const file = disk.create(path)
+  try {
+    writeAll(file, Buffer.from(text), 0)
+    await finished((done) => file.sync(done))
+  } finally {
+    file.close()
+  }
+}
+
 /** Removes a file, ignoring errors. For files that the next open of the ledger tries to remove again. */
 export function removeIfThere(disk: Disk, path: string): void {
   try {

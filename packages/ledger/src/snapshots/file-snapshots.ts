@@ -138,10 +138,14 @@ export class FileSnapshots implements SnapshotStore {
     })
   }
 
-  agree(number: number): void {
-    if (this.list.find(number)?.agreed !== false) return
+  agree(number: number, done?: () => void): void {
+    if (this.list.find(number)?.agreed !== false) return done?.()
     const { disk, folder } = this.options
-    this.run((finished) => {
+    this.run((release) => {
+      const finished = (): void => {
+        release()
+        done?.()
+      }
       const info = this.list.find(number)
       if (info?.agreed !== false) return finished()
       const end = (error: unknown): void => {

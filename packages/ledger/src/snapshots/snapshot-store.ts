@@ -40,8 +40,9 @@ export interface SnapshotStore {
   /**
    * Records that a majority has the same snapshot; `all` reflects this once it is durable. The last two agreed
    * snapshots are kept, plus those that the history needs. Does nothing if there is no such snapshot.
+   * @param done called when the attempt has ended, whatever its result
    */
-  agree(number: number): void
+  agree(number: number, done?: () => void): void
   remove(number: number): void
   /**
    * Pins a snapshot and all decrees after it, while another priest needs them. Returns the function that releases the

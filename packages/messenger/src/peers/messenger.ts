@@ -33,6 +33,11 @@ export interface MessengerOptions {
    * peer's process is gone.
    */
   readonly onLost: (name: Name, refused: boolean) => void
+  /**
+   * Called when the process at a peer's address closes the connection in answer to this priest's hello. That hello
+   * names the peer, so no process with another name judges it.
+   */
+  readonly onRejected?: (name: Name, reason: CloseReason) => void
   /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
   readonly onFault: (fault: Fault) => void
@@ -249,6 +254,7 @@ export class Messenger {
       refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => onMet(theirs, 'out'),
       onLost: (refused) => onLost(peer, refused),
+      onRejected: (reason) => this.options.onRejected?.(peer, reason),
       onFault,
     })
   }

@@ -35,7 +35,7 @@ export const adopt = command({
       const advice = `run it again before you start the priest, with room on the disk, as a user who may write ${values.dir} and delete ${restored}`
       throw new ParliamentError('USAGE', `adopt has not finished (${asErrno(error).message}): ${advice}`)
     })
-    const { name, parliament, folder, hasSeat, aside, unreached } = adopted
+    const { name, parliament, folder, hasSeat, aside, unreached, oldRunsAt } = adopted
     print(
       json,
       adopted,
@@ -45,6 +45,11 @@ export const adopt = command({
           : `${name} has no seat in parliament ${parliament}, so ${folder} is now empty, and ${name} will start as a learner.`,
         ...(aside === null ? [] : [`Its old folder is now ${aside}.`]),
         ...unreached.map((other) => `${other} could not be asked: make sure that it does not run.`),
+        ...(oldRunsAt === null
+          ? []
+          : [
+              `The old parliament still runs at ${oldRunsAt}. If the new one is to replace it, stop all its priests first.`,
+            ]),
         `The copy in ${restored} is used up. Never use another copy for ${name}, not even after a lost disk.`,
         'Start the priests when every machine has got this far.',
       ].join('\n'),

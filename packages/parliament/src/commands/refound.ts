@@ -2,32 +2,27 @@ import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
-import { howToStart, warnOfOtherRoll, warnOfSlowClock } from '../output/how-to-start.js'
+import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { compose, restoredCharter } from '../settings/charter.js'
 import { lawFrom } from '../settings/law-module.js'
-import { endLeases, islandDir, priestNames } from '../settings/priests.js'
+import { newParliament, newParliamentOptions } from '../settings/new-parliament.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
 import { path } from '../settings/value-parsers.js'
 
 const settings = {
-  charter: restoredCharter,
-  dir: islandDir,
-  priests: priestNames,
-  'end-leases': endLeases,
-  compose,
+  ...newParliament,
   law: value<string | null>('the module with the law of the old parliament', path, {
     env: 'PARLIAMENT_LAW',
     defaultText: 'keys and values',
     default: null,
   }),
   gone: {
-    ...priestNames,
+    ...newParliament.priests,
     describe: 'old priests that you know are stopped, although a proxy keeps their ports open',
     defaultText: 'none',
   },
@@ -47,7 +42,8 @@ export const refound = command({
     ["refound ./saved/alpha --priests 'ada,bob,eve' --dir ./island2", 'with other priests'],
   ],
   run: async ({ values, all, json }) => {
-    const { dir } = values
+    const options = newParliamentOptions(values)
+    const { dir, secrets } = options
     const { charter, priests } = restoredFor(values)
     if (values.law !== null) outliveOldCommands(json)
     const refounded = await refoundIsland({
@@ -56,8 +52,7 @@ export const refound = command({
       folders: all,
       gone: values.gone ?? [],
       rewritePast: values['rewrite-past'],
-      dir,
-      endLeases: values['end-leases'],
+      ...options,
       priests,
       ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
     })
@@ -78,12 +73,11 @@ export const refound = command({
             `${name} of the old parliament could not be asked: make sure that it does not run before you start the new one.`,
         ),
         ...oldLeasesText(leases),
-        ...oldAccountsText(accounts),
+        ...oldAccountsText(accounts, secrets),
         howToStart(refounded, dir, values.law, charter, values.compose),
       ].join('\n'),
     )
     warnOfOtherRoll(refounded, charter)
-    warnOfSlowClock(refounded)
     return EXIT.DONE
   },
 })

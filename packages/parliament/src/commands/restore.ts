@@ -4,27 +4,17 @@ import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { readBackupName } from '../output/backup-folder.js'
 import { latestBackupIn } from '../output/choose-backup.js'
-import { howToStart, warnOfOtherRoll, warnOfSlowClock } from '../output/how-to-start.js'
+import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { withProgress } from '../output/progress.js'
-import { compose, restoredCharter } from '../settings/charter.js'
-import { endLeases, islandDir, priestNames } from '../settings/priests.js'
-import type { Settings } from '../settings/settings.js'
-
-const settings = {
-  charter: restoredCharter,
-  dir: islandDir,
-  priests: priestNames,
-  'end-leases': endLeases,
-  compose,
-} satisfies Settings
+import { newParliament, newParliamentOptions } from '../settings/new-parliament.js'
 
 export const restore = command({
   usage: 'restore <file>',
   describe: 'found another parliament with the state of a backup, and say how to start it',
-  settings,
+  settings: newParliament,
   args: {
     file: 'what "parliament backup" has written, also compressed with gzip; a folder for the backup with the highest decree in it or below; - for stdin',
   },
@@ -34,11 +24,13 @@ export const restore = command({
       'restore island.backup --dir ./island2',
       'with priests of the same names, in a folder that is empty or does not exist yet',
     ],
+    ['restore paxon.backup --dir trial --new-secrets', 'a trial, in which the URLs of your accounts do not work'],
     ["restore island.backup --priests 'ada,bob,eve'", 'with other priests, in ./island'],
     ['restore - --end-leases < island.backup.gz', 'from stdin, with all locks free'],
   ],
   run: async ({ values, args: { file = '' }, json }) => {
-    const { dir, 'end-leases': endLeases } = values
+    const options = newParliamentOptions(values)
+    const { dir, secrets } = options
     const { charter, priests } = restoredFor(values)
     if (file === '-' && process.stdin.isTTY)
       throw new ParliamentError(
@@ -49,8 +41,7 @@ export const restore = command({
     const restored = await withProgress(json, (progress) =>
       restoreIsland({
         file: file === '-' ? process.stdin : (latest ?? file),
-        dir,
-        endLeases,
+        ...options,
         priests,
         onRead: (bytes, of) =>
           bytes < of
@@ -80,12 +71,11 @@ export const restore = command({
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...(revision === undefined ? [] : [revisionText(revision)]),
         ...oldLeasesText(leases),
-        ...oldAccountsText(accounts),
+        ...oldAccountsText(accounts, secrets),
         howToStart(restored, dir, null, charter, values.compose),
       ].join('\n'),
     )
     warnOfOtherRoll(restored, charter)
-    warnOfSlowClock(restored)
     return EXIT.DONE
   },
 })

@@ -37,10 +37,13 @@ export const withReach = (text: string): string =>
 /**
  * Rewrites a library's error message for the command line, replacing option names with the matching flags.
  * @example forCommandLine('give another port with the option `listen`') // → 'give another port with --listen'
+ * @example forCommandLine("give the option `secrets: 'new'`") // → 'give --new-secrets'
  */
 export const forCommandLine = (message: string): string =>
-  withReach(message).replace(/the option `(\w+)`/g, (_, option: string) =>
-    option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+  withReach(message).replace(/the option `(\w+)(?:: '(\w+)')?`/g, (_, option: string, choice?: string) =>
+    option === 'secret'
+      ? '--secret-file'
+      : `--${choice ? `${choice}-` : ''}${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   )
 
 /** Rewrites the `parliament` commands suggested in `text` to run in the service `tool` of deploy/compose. */

@@ -47,14 +47,6 @@ export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Char
     )
 }
 
-/** Warns if the clock could not lift the new decree numbers above those of the old parliament. */
-export function warnOfSlowClock({ clockBehindUntil }: Restored): void {
-  if (clockBehindUntil !== undefined)
-    warn(
-      `the old decree numbers come from a clock that showed ${clockBehindUntil}, which is later than this machine's. So the new parliament may repeat versions and fencing tokens that the old one gave out after this state. If this clock is wrong, correct it, delete the new folders, and run this again. Otherwise stop all holders of locks, and reset the tokens that your resources have stored`,
-    )
-}
-
 /** Suggests `chown` if `dir` belongs to another user, who could not write the files that this user created in it. */
 function ownerAdvice(dir: string): string {
   const folder = statSync(dir, { throwIfNoEntry: false })

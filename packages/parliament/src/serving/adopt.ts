@@ -1,7 +1,18 @@
 import * as fs from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
-import { type Access, askPatiently, readIsland } from '@paxon/god'
-import { asErrno, checkSnapshots, IGNORE_FILE, NodeDisk, parliamentIn, readLedger, syncNames } from '@paxon/ledger'
+import { type Access, askPatiently, readIsland, safelyAbove } from '@paxon/god'
+import {
+  asErrno,
+  checkSnapshots,
+  IGNORE_FILE,
+  joinedPredecessors,
+  NodeDisk,
+  parliamentIn,
+  predecessorsIn,
+  readLedger,
+  recordPredecessors,
+  syncNames,
+} from '@paxon/ledger'
 import { isLoopback } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.js'
@@ -62,13 +73,18 @@ export async function adoptFolder(adoption: Adoption) {
     // Fix the ownership first, so that the priest can still start if a check below fails.
     for (const path of [own, join(own, 'lock')]) giveTo(owner, path)
     refuseByDisk(own, beginning)
-    const unreached = await askOthers(adoption, beginning, hasSeat)
+    const [unreached, old] = await Promise.all([
+      askOthers(adoption, beginning, hasSeat),
+      oldParliamentIn(own, beginning, adoption),
+    ])
 
     let aside: string | null = null
     if (!hasSeat || adoptedIn(own, me)?.parliament !== beginning.parliament) {
       fs.rmSync(next, { recursive: true, force: true })
       if (hasSeat) copyTree(join(restored, me.name), next)
       else disk.makeFolder(next)
+      const replaced = joinedPredecessors(old.replaced, predecessorsIn(disk, next, beginning.parliament))
+      if (hasSeat && replaced.length > 0) await recordPredecessors(disk, next, beginning.parliament, replaced)
       settle(next, owner)
       if (hasSeat && !hasWholeState(next))
         throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
@@ -79,7 +95,15 @@ export async function adoptFolder(adoption: Adoption) {
     const isHere = ({ host }: Founder) => host === me.host || isLoopback(host)
     const waiting = founders.filter((each) => each.name !== me.name && isHere(each)).map(({ name }) => name)
     useUp(restored, names, waiting)
-    return { name: me.name, parliament: beginning.parliament, folder: own, hasSeat, aside, unreached }
+    return {
+      name: me.name,
+      parliament: beginning.parliament,
+      folder: own,
+      hasSeat,
+      aside,
+      unreached,
+      oldRunsAt: old.runsAt,
+    }
   } finally {
     unlock()
     fs.rmSync(next, { recursive: true, force: true })
@@ -210,10 +234,31 @@ function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
     throw usage(
       `parliament ${parliament} has already run in ${used}, and this copy lacks its later votes: delete the copy. To go back to the backup, ${AGAIN}`,
     )
-  if (lastDecreeIn(own) > decree)
+  const last = lastDecreeIn(own)
+  if (last > decree)
     throw usage(
-      `this copy is from an earlier restore than the ledger in ${own}, so versions and fencing tokens would go back: check the clock, ${AGAIN}`,
+      `the ledger in ${own} has higher decree numbers than this copy, so versions and fencing tokens would go back: ${AGAIN}. If the copy is a fresh one, correct the clock first, or give that restore --above ${safelyAbove(last)}`,
     )
+}
+
+/**
+ * Returns the parliaments that the restored one replaces on this machine, whose priests stop if they meet it. There are
+ * none if the parliament in `own` still has a president at another address, since this machine is then used for a
+ * rehearsal, or is a clone.
+ */
+async function oldParliamentIn(own: string, beginning: Beginning, { access, answerMs }: Adoption) {
+  const { founding, addresses } = readLedger(disk, own)?.durableState ?? {}
+  const parliament = founding?.parliament ?? parliamentIn(disk, own)
+  if (parliament === null || parliament === beginning.parliament) return { replaced: [], runsAt: null }
+  const urls = new Set([...(addresses?.values() ?? [])].map(({ peer }) => peer))
+  const answers = await Promise.all(
+    [...urls].map(async (url) => ({ url, ...(await askPatiently(url, access, answerMs)) })),
+  )
+  const running = answers.find(
+    (answer) => answer.welcome?.parliament === parliament && statusIn(answer)?.president != null,
+  )
+  if (running !== undefined) return { replaced: [], runsAt: running.url }
+  return { replaced: [parliament, ...predecessorsIn(disk, own, parliament)], runsAt: null }
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { PriestAnswer } from '@paxon/god'
-import { NodeDisk, parliamentIn } from '@paxon/ledger'
+import { NodeDisk, parliamentIn, predecessorsIn, readLedger } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { statusIn } from '../commands/ask-all-priests.js'
 import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
@@ -18,9 +18,15 @@ export function refuseOtherParliament(name: string, folder: string, answers: rea
     const status = statusIn(answer)
     return status?.president == null ? [] : { ...status, parliament: answer.welcome?.parliament }
   })
-  const own = working.length === 0 ? null : parliamentIn(new NodeDisk(), folder)
+  const disk = new NodeDisk()
+  const own = working.length === 0 ? null : parliamentIn(disk, folder)
   if (own === null || working.some(({ parliament }) => parliament === own)) return
+  const predecessors = predecessorsIn(disk, folder, own)
+  const founders = readLedger(disk, folder)?.durableState.founding?.roll ?? []
   for (const { name: other, parliament, passed, roll } of working) {
+    // The priests of a predecessor stop once this parliament has a president. They can prevent that only if they are
+    // at the address of one of its seats.
+    if (predecessors.includes(parliament ?? '') && !founders.some((seat) => seat.name === other)) continue
     const isLater = passed > RESTORED_FROM && passed > lastDecreeIn(folder)
     if (!isLater && roll?.seats.some((seat) => seat.name === name) !== true) continue
     const advice = isLater

@@ -4,7 +4,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
 import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
-import { nodeEnvironment, PRIEST_OPTIONS, Priest, type PriestOptions, silentLog } from '@paxon/priest'
+import {
+  EXIT_USAGE,
+  nodeEnvironment,
+  PRIEST_OPTIONS,
+  Priest,
+  type PriestOptions,
+  silentLog,
+  stoppedFile,
+} from '@paxon/priest'
 import { badRequest, checkMs, nameValue, ParliamentError } from '@paxon/wire'
 import { type Charter, OLD_SECRET, readCharter } from '../charter/charter.js'
 import { ownCertificate } from '../charter/own-certificate.js'
@@ -192,7 +200,9 @@ export async function prepareServing(options: ServeOptions) {
       network.set(certificates)
     })
   const names = charter.founders.map(({ name }) => name)
-  const place = { me, urls, isFounder: names.includes(me.name), folder: join(dir, me.name), access, roundTripMs }
+  const own = join(dir, me.name)
+  const keepsParliament = options.resume === true && stoppedFile(own).read()?.exit === EXIT_USAGE
+  const place = { me, urls, isFounder: names.includes(me.name), folder: own, keepsParliament, access, roundTripMs }
   await waitForPredecessor(place, takeOverMs)
   await refuseWrongPlace(place)
 
@@ -232,7 +242,7 @@ export async function prepareServing(options: ServeOptions) {
   const lookAround = async () => {
     if (priest.status().president !== null) return
     if (!('founding' in god.status)) refuseWrongCopy(dir, me.name)
-    else refuseOtherParliament(me.name, place.folder, await askOthers(place))
+    else if (!keepsParliament) refuseOtherParliament(me.name, place.folder, await askOthers(place))
   }
   const enter = () => {
     let isOver = false

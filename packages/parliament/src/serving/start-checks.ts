@@ -28,6 +28,8 @@ interface Neighbours {
   readonly isFounder: boolean
   /** This priest's data folder, `DIR/NAME`. */
   readonly folder: string
+  /** Whether the priest has stopped because its parliament was replaced, and is started with `resume` all the same. */
+  readonly keepsParliament: boolean
   /** Returns the network access, with the current secret and CAs. */
   readonly access: () => Access
   readonly roundTripMs: number | undefined
@@ -63,7 +65,7 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
   const { me, isFounder, folder } = place
   const [isTaken, others] = await Promise.all([isAddressTaken(place), askOthers(place)])
   if (isTaken) throw addressTaken(me)
-  refuseOtherParliament(me.name, folder, others)
+  if (!place.keepsParliament) refuseOtherParliament(me.name, folder, others)
   const known = others
     .flatMap(({ welcome }) => welcome?.priests[me.name] ?? [])
     .filter((url) => withTls(url) !== me.url)

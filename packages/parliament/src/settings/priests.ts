@@ -13,11 +13,11 @@ import { runningCommand } from '../running-command.js'
 import { type Times, timesOf } from '../scaled-timeouts.js'
 import { onSignals } from '../signals.js'
 import { charter } from './charter.js'
-import { flag, list, orNull, type Resolved, type Setting, type Settings, type Values, value } from './settings.js'
+import { list, orNull, type Resolved, type Setting, type Settings, type Values, value } from './settings.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
 import { parliamentUrl } from './url.js'
-import { names, path, urls } from './value-parsers.js'
+import { path, urls } from './value-parsers.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 
@@ -32,15 +32,6 @@ export const islandDir = value('the folder of the island', path, {
   defaultText: ISLAND,
   default: ISLAND,
 })
-
-/** `--priests` of `restore` and `refound`. */
-export const priestNames: Setting<readonly Name[] | null> = list<readonly Name[] | null>(
-  'the names of its priests, such as alpha,beta,gamma',
-  names,
-  { defaultText: 'those of the old parliament', default: null },
-)
-
-export const endLeases = flag('leave out all leases, with their locks and their keys')
 
 /** `--dir` of commands for which a local data folder is optional. */
 export const dir: Setting<string | null> = {

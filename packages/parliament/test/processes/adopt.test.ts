@@ -2,9 +2,13 @@ import * as fs from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
+import { NodeDisk, predecessorsIn } from '@paxon/ledger'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { backupOf } from '../../../../testing/god/backups.js'
+import { accessWith } from '../../src/commands/ask-all-priests.js'
 import { run } from '../../src/index.js'
+import { tlsFilesFrom } from '../../src/reloading/certificates.js'
+import { adoptFolder } from '../../src/serving/adopt.js'
 import { found } from '../../src/serving/found.js'
 import { machines, stopAll } from './machines.js'
 
@@ -67,6 +71,7 @@ async function desk(count: number) {
     adopt: (name: string, from: string, dir = name) =>
       command('adopt', at(from), '--host', hostOf(name), '--dir', at(dir)),
     start: (name: string, dir = name) => start(name, { dir: at(dir) }),
+    startResumed: (name: string, dir: string) => start(name, { dir: at(dir), resume: true }),
   }
 }
 
@@ -89,8 +94,57 @@ test('it moves the old folder aside, uses up its copy, and takes none that has r
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)
   expect(await adopt('alpha', 'spare')).toMatch(/^2.*already run in \S+alpha\.old-/)
   for (const name of fs.readdirSync(at('alpha'))) if (name !== 'alpha') remove(`alpha/${name}`)
-  expect(await adopt('alpha', 'spare')).toMatch(/^2.*earlier restore/)
+  expect(await adopt('alpha', 'spare')).toMatch(/^2.*higher decree numbers.*--above \d+/)
   expect((await (await start('alpha')).citizen.get('shape', WAIT)).value).toBe('value of shape')
+})
+
+test('a restore on a clock that is behind the last one needs the --above that adopt suggests', async () => {
+  const { at, command, restoreTo, adopt, start } = await desk(1)
+  await restoreTo('alpha', 4e12)
+  const { version } = await (await start('alpha')).citizen.put('shape', 'round', WAIT)
+  await stopAll()
+  fs.writeFileSync(at('backup'), backupOf())
+  expect(await command('restore', at('backup'), '--dir', at('low'))).toMatch(/^0/)
+  const [, above = ''] = /^2.*--above (\d+)/.exec(await adopt('alpha', 'low')) ?? []
+  expect(await command('restore', at('backup'), '--dir', at('high'), '--above', above)).toMatch(/^0/)
+  expect(await adopt('alpha', 'high')).toMatch(/^0/)
+  expect((await (await start('alpha')).citizen.put('shape', 'flat', WAIT)).version).toBeGreaterThan(version)
+})
+
+test('it records the parliaments that it replaces, whose priests stop when they return, until `resume`', async () => {
+  const { at, restoreTo, adopt, start, startResumed } = await desk(3)
+  const { parliament: old } = await restoreTo('old', 1.6e12)
+  const names = NAMES.slice(0, 3)
+  const priests = await Promise.all(names.map((name) => start(name, 'old')))
+  for (const { priest } of priests) await priest.ready(WAIT)
+  await stopAll()
+  fs.renameSync(at('old/alpha'), at('alpha/alpha'))
+  const { parliament } = await restore({ file: backupOf(), dir: at('restored'), priests: ['alpha'] })
+  expect(predecessorsIn(new NodeDisk(), at('restored/alpha'), parliament)).toEqual([])
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old])
+
+  const [beta, gamma] = await Promise.all([start('beta', 'old'), start('gamma', 'old')])
+  await beta.citizen.put('shape', 'round', WAIT)
+  await start('alpha')
+  for (const { done } of [beta, gamma]) await expect(done).rejects.toThrow(/has been replaced/)
+  await expect(start('beta', 'old')).rejects.toMatchObject({ code: 'USAGE' })
+  const [resumed] = await Promise.all([startResumed('beta', 'old'), startResumed('gamma', 'old')])
+  expect((await resumed.citizen.get('shape', WAIT)).value).toBe('round')
+})
+
+test('it records no predecessor that still has a president at the addresses in the old folder', async () => {
+  const { at, copy, restoreTo, start } = await desk(3)
+  await restoreTo('old', 1.6e12)
+  const [alpha] = await Promise.all([start('alpha', 'old'), start('beta', 'old'), start('gamma', 'old')])
+  await alpha.citizen.put('shape', 'round', WAIT)
+  copy('old/alpha', 'other-disk/alpha')
+  const { parliament } = await restoreTo('restored')
+  const me = { name: 'alpha', host: '127.0.0.1' }
+  const access = accessWith(at('charter/secret'), (await tlsFilesFrom({ 'tls-ca': at('charter/ca.crt') })).tls)
+  const clone = { restored: at('restored'), dir: at('other-disk'), me, founders: [], access, answerMs: DEADLINE_MS }
+  expect(await adoptFolder(clone)).toMatchObject({ hasSeat: true, oldRunsAt: expect.stringContaining('127.0.0.1') })
+  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), parliament)).toEqual([])
 })
 
 test('after a lost disk, another priest shows that the copy has run, even one that is alone', async () => {

@@ -24,10 +24,18 @@ export interface BackupSenderOptions {
 /** After this many ms without a request, a citizen is assumed to have finished or abandoned its backup. */
 const SILENT_MS = 60_000
 
+/**
+ * How long a backup's first request waits for its snapshot, in ms. After that the citizen is refused and tries another
+ * priest, since this one may be cut off or behind.
+ */
+const HOLD_MS = 1_000
+
 /** Maximum concurrent backups per priest. Each pins a snapshot on the disk. */
 export const BACKUPS_MAX = 4
 /** Maximum concurrent chunk reads per backup. */
 const READS_MAX = 4
+
+type Asked = Extract<CitizenRequest, { type: 'saved' }>
 
 /** One citizen's download of a snapshot. */
 interface Backup {
@@ -47,21 +55,30 @@ interface Backup {
 export class BackupSender {
   private readonly options: BackupSenderOptions
   private readonly backups = new Set<Backup>()
+  /** The first requests whose snapshot is not agreed yet. */
+  private readonly held: { readonly citizen: Requester; readonly asked: Asked; readonly until: number }[] = []
 
   constructor(options: BackupSenderOptions) {
     this.options = options
   }
 
-  send(citizen: Requester, { id, decree, offset }: Extract<CitizenRequest, { type: 'saved' }>): void {
-    const { me, ledger, facts, whyNotSaved, isPauseAtRisk } = this.options
+  /** @param until how long a first request may be held */
+  send(citizen: Requester, asked: Asked, until = this.options.clock.now() + Math.min(HOLD_MS, asked.left / 2)): void {
+    const { id, decree, offset } = asked
+    const { me, ledger, clock, facts, whyNotSaved, isPauseAtRisk } = this.options
     const { parliament, ...others } = facts()
     // A backup's first request (`offset` is null) may be served from a later snapshot, since the priest may have
     // skipped the requested one.
     const info = ledger.snapshots.all.find(
       ({ number, agreed }) => agreed && (number === decree || (offset === null && number > decree)),
     )
-    // On this error the citizen retries after a pause, or tries another priest.
-    if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
+    if (info === undefined) {
+      const failure = whyNotSaved(decree)
+      if (offset === null && failure === null && clock.now() < until) this.held.push({ citizen, asked, until })
+      // On `notSaved` the citizen retries after a pause, or tries another priest.
+      else citizen.reply(errorReply(id, failure ?? notSaved(me, decree)))
+      return
+    }
     // A client's `pauseLaw` sends this same request, and takes any answer to mean that the priests may now be
     // restarted. So refuse until a majority has a snapshot of the paused law.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
@@ -88,11 +105,19 @@ export class BackupSender {
     })
   }
 
+  /** Answers the held requests whose snapshot is now agreed, and refuses those that have waited long enough. */
+  answerHeld(): void {
+    for (const { citizen, asked, until } of this.held.splice(0)) if (!citizen.gone) this.send(citizen, asked, until)
+  }
+
   tick(now: number): void {
+    this.answerHeld()
     for (const backup of this.backups) if (now - backup.heardAt >= SILENT_MS) this.end(backup)
   }
 
   stop(): void {
+    for (const { citizen, asked } of this.held.splice(0))
+      citizen.reply(errorReply(asked.id, notSaved(this.options.me, asked.decree)))
     for (const backup of this.backups) this.end(backup)
   }
 

@@ -1,0 +1,223 @@
+import { predecessorsIn, SimulatedDisk } from '@paxon/ledger'
+import { MemoryNetwork } from '@paxon/messenger'
+import { CLOSE } from '@paxon/wire'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
+import { drawer, type Host, hex, PORT } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { RollIsland } from '../../../../testing/priest/roll-island.js'
+import { REPLACED } from '../../../priest/src/succession.js'
+import { type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.js'
+
+/** What a restored or refounded parliament has to do with the old one: its priests, and its accounts' secrets. */
+
+/** An operator's machine, on which `restore` and `refound` run. */
+class Desk {
+  readonly disk = new SimulatedDisk({ random: () => 0.5, later: queueMicrotask })
+  private readonly chance = drawer(7)
+  private readonly island: Island
+  private runs = 0
+
+  constructor(island: Island) {
+    this.island = island
+  }
+
+  private options() {
+    const { disk, chance } = this
+    const run = ++this.runs
+    const randomHex = (bytes: number) => hex(chance, bytes)
+    const removeFolder = (path: string) => disk.wipe(path)
+    return { dir: `/new${run}`, disk, removeFolder, later: queueMicrotask, randomHex, unixMs: () => 1.8e12 + run * 1e4 }
+  }
+
+  refound(from: readonly Host[], more: Partial<RefoundOptions> = {}) {
+    const { hub, clock } = this.island
+    for (const { name, disk } of from) this.disk.putBack(`/saved/${name}`, disk.copyOf(`island/${name}`))
+    const folders = from.map(({ name }) => `/saved/${name}`)
+    const network = new MemoryNetwork(hub, 'operator')
+    return settled(this.island, refound({ ...this.options(), folders, network, clock, ...more }), 90_000)
+  }
+
+  restore(file: Uint8Array, more: Partial<RestoreOptions> = {}) {
+    return restore({ ...this.options(), file, ...more })
+  }
+
+  /** Copies this priest's folder of the last run to its machine. */
+  install(host: Host): void {
+    host.disk.putBack(`island/${host.name}`, this.disk.copyOf(`/new${this.runs}/${host.name}`))
+  }
+}
+
+async function backupBy(island: Island, citizen: ReturnType<typeof citizenOf>): Promise<Buffer> {
+  const read = async () => {
+    const pieces: Uint8Array[] = []
+    for await (const piece of citizen.backup()) pieces.push(piece.slice())
+    return Buffer.concat(pieces)
+  }
+  return await settled(island, read())
+}
+
+/** Three priests that have passed a write, and are all down, as is their god. */
+async function stopped() {
+  const island = new Island('alpha', 'beta', 'gamma')
+  const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
+  const god = island.god()
+  for (const host of [alpha, beta, gamma]) void host.start()
+  const writer = citizenOf(island, island.names)
+  await settled(island, writer.put('colour', 'blue'))
+  const file = await backupBy(island, writer)
+  await island.pass(1_500)
+  writer.close()
+  for (const each of [god, alpha, beta, gamma]) each.kill()
+  return { island, alpha, beta, gamma, file, desk: new Desk(island) }
+}
+
+const REPLACED_BY_ALPHA = { code: 'USAGE', message: expect.stringMatching(/has been replaced.*alpha now runs/) }
+
+describe('old priests that return', () => {
+  test('stop after a refound, stay stopped, and run again only with `resume`', async () => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    void alpha.start()
+    await island.until(() => alpha.status.president !== null)
+    for (const host of [beta, gamma]) void host.start()
+    await island.until(() => beta.end !== null && gamma.end !== null, 500)
+    expect([beta.end, gamma.end]).toMatchObject([REPLACED_BY_ALPHA, REPLACED_BY_ALPHA])
+    expect(alpha.isUp).toBe(true)
+
+    alpha.kill()
+    await expect(settled(island, beta.start())).rejects.toMatchObject(REPLACED_BY_ALPHA)
+    void alpha.start()
+    for (const host of [beta, gamma]) void host.start({ resume: true })
+    await island.pass(3_000)
+    expect(await settled(island, citizenOf(island, ['beta']).get('colour'))).toMatchObject({ value: 'blue' })
+  })
+
+  test('stop once the successor has a president, and not before', async () => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    const delta = island.host('delta')
+    await desk.refound([alpha], { priests: ['alpha', 'delta'] })
+    for (const host of [alpha, delta]) desk.install(host)
+    for (const host of [alpha, beta, gamma]) void host.start({ god: ['ws://nobody:1'] })
+    await island.pass(5_000)
+    expect([beta.end, gamma.end]).toEqual([null, null])
+    alpha.kill()
+    island.god([])
+    for (const host of [alpha, delta]) void host.start()
+    await island.until(() => beta.end !== null && gamma.end !== null)
+  })
+
+  test('stop after a second refound, whose ledger has been lost and refilled since', async () => {
+    const { island, alpha, beta, desk } = await stopped()
+    const old = beta.status.parliament
+    const [delta, epsilon] = [island.host('delta'), island.host('epsilon')]
+    const first = await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    const { parliament } = await desk.refound([alpha], { priests: ['alpha', 'delta', 'epsilon'] })
+    for (const host of [delta, epsilon]) desk.install(host)
+    alpha.disk.wipe('island/alpha')
+    const god = island.god([])
+    for (const host of [delta, epsilon]) void host.start()
+    await island.until(() => delta.status.president !== null)
+    void alpha.start()
+    await island.until(() => alpha.status.president !== null)
+    god.kill()
+    void beta.start()
+    await island.until(() => beta.end !== null)
+    expect(beta.end).toMatchObject(REPLACED_BY_ALPHA)
+    expect(predecessorsIn(alpha.disk, 'island/alpha', parliament)).toEqual([first.parliament, old])
+    expect(predecessorsIn(alpha.disk, 'island/alpha', first.parliament)).toEqual([])
+  })
+
+  test('go on beside the rehearsal of a restore, even at the address of one of them', async () => {
+    const { island, alpha, beta, gamma, file, desk } = await stopped()
+    await desk.restore(file, { priests: ['alpha'] })
+    desk.install(alpha)
+    for (const host of [alpha, beta, gamma]) void host.start()
+    await island.pass(5_000)
+    expect([alpha.status.president, beta.end, gamma.end]).toEqual(['alpha', null, null])
+  })
+
+  test('go on if the successor has the address of a priest that they have removed', async () => {
+    const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+    const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
+    await island.done(island.client('beta', false).changeRoll({ remove: ['alpha'] }))
+    await island.pass(1_000)
+    alpha.kill()
+    const desk = new Desk(island)
+    island.hub.addHost('operator')
+    for (const name of ['beta', 'gamma']) island.hub.cut('operator', name)
+    await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    void alpha.start({ god: ['ws://nobody:1'] })
+    await island.until(
+      () => [beta, gamma].every(({ log }) => log.some((line) => line.includes(REPLACED.reason))),
+      30_000,
+    )
+    await island.pass(100)
+    expect([beta.end, gamma.end]).toEqual([null, null])
+  })
+
+  test('are not stopped by a process that dials in', async () => {
+    const island = await Island.founded('alpha', 'beta', 'gamma')
+    let hasClosed = false
+    new MemoryNetwork(island.hub, 'stranger').dial(
+      { url: `ws://beta:${PORT}`, door: 'peer', timeoutMs: 1_000 },
+      (connection) => {
+        connection?.close(CLOSE.WRONG_PARLIAMENT, REPLACED.reason)
+        hasClosed = connection !== null
+      },
+    )
+    await island.pass(500)
+    expect([hasClosed, island.host('beta').end]).toEqual([true, null])
+  })
+})
+
+describe('a secret that was revoked after the old state', () => {
+  async function leaked() {
+    const island = await RightsIsland.with({})
+    const program = (secret: string) => citizenOf(island, island.names, { secret })
+    const operator = program(SECRET)
+    const { secret } = await settled(island, operator.accounts.add('billing', { write: ['billing/'] }))
+    const file = await backupBy(island, operator)
+    operator.close()
+    const hosts = island.names.map((name) => island.host(name))
+    for (const host of hosts) host.kill()
+    const desk = new Desk(island)
+    const write = (as: string) => settled(island, program(as).put('billing/card', '4111'), 60_000)
+    const start = () => {
+      for (const host of hosts) {
+        desk.install(host)
+        void host.start({ secret: SECRET })
+      }
+    }
+    return { island, hosts, desk, file, secret, program, write, start }
+  }
+  const UNDECIDED = { code: 'USAGE', message: expect.stringMatching(/accounts billing,.*nothing was written/) }
+
+  test('does not come back unasked', async () => {
+    const { hosts, desk, file } = await leaked()
+    await expect(desk.restore(file)).rejects.toMatchObject(UNDECIDED)
+    await expect(desk.refound(hosts.slice(0, 1))).rejects.toMatchObject(UNDECIDED)
+    expect(['/new1', '/new2'].map((dir) => desk.disk.list(dir))).toEqual([null, null])
+    await expect(desk.restore(file, { secrets: 'old' as 'keep' })).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  })
+
+  test.each(['restore', 'refound'])("is useless after %s with `secrets: 'new'`, and a new one works", async (call) => {
+    const { island, hosts, desk, file, secret, program, write, start } = await leaked()
+    await (call === 'restore' ? desk.restore(file, { secrets: 'new' }) : desk.refound(hosts, { secrets: 'new' }))
+    start()
+    await write(SECRET)
+    await expect(write(secret)).rejects.toMatchObject({ code: 'WRONG_SECRET' })
+    await write((await settled(island, program(SECRET).accounts.access('billing'))).secret)
+  })
+
+  test.each(['restore', 'refound'])("works after `secrets: 'keep'`, or a %s that has lost nothing", async (call) => {
+    const { hosts, desk, file, secret, write, start } = await leaked()
+    await (call === 'restore' ? desk.restore(file, { secrets: 'keep' }) : desk.refound(hosts))
+    start()
+    await write(SECRET)
+    expect(await write(secret)).toHaveProperty('version')
+  })
+})
