@@ -76,6 +76,16 @@ export const LOCKS = [
     test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'comes back with a higher token'],
   },
   {
+    name: 'future-numbers',
+    edit: ['packages/god/src/backup/first-number.ts', 'oldSecond <= second', 'true'],
+    test: ['packages/god/test/backup/restore.heavy.test.ts', 'and suggests a number'],
+  },
+  {
+    name: 'replaced-priests-run',
+    edit: ['packages/priest/src/priest.ts', '!hasSeat || founding === null', 'true || founding === null'],
+    test: ['packages/god/test/backup/replaced.heavy.test.ts', 'stop after a refound, stay stopped'],
+  },
+  {
     name: 'ttl-across-presidents',
     edit: ['packages/law/src/key-value/key-clock.ts', 'if (isFirst) return { at: clock.at, sweptAt: time }', ''],
     test: ['packages/law/test/key-value/expiry.heavy.test.ts', 'is not moved by the first sweep of a ballot'],

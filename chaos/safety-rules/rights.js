@@ -135,4 +135,9 @@ export const RIGHTS = [
     edit: ['packages/http/src/relays.ts', 'decree > this.host.applied()', 'false'],
     test: [HTTP_TEST, 'is not relayed to a watch'],
   },
+  {
+    name: 'revived-secret',
+    edit: ['packages/god/src/backup/write-island.ts', 'secrets === undefined && !old.isComplete', 'false'],
+    test: ['packages/god/test/backup/replaced.heavy.test.ts', 'does not come back unasked'],
+  },
 ]

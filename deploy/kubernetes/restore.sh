@@ -2,7 +2,8 @@
 # Restores the parliament of parliament.yaml, in the current namespace of kubectl.
 #
 #   bash restore.sh --fetch FOLDER     copies the daily backups into a new folder, and changes nothing
-#   bash restore.sh BACKUP [FLAG...]   replaces the data of all priests; the arguments are those of `parliament restore`
+#   bash restore.sh BACKUP [FLAG...]   replaces the data of all priests; the arguments are those of `parliament restore`,
+#                                      so a backup with accounts needs --new-secrets or --keep-secrets
 #
 # It needs `parliament` on the PATH, and the charter of that cluster in ./charter or PARLIAMENT_CHARTER. On a terminal it
 # asks before it replaces anything, unless it has --yes. It stops at the first failure.
@@ -118,9 +119,13 @@ done
 
 echo "This replaces all data of the parliament in $target." >&2
 node -e '
-  const { from, date, keys, revision } = JSON.parse(fs.readFileSync(0))
+  const { from, date, keys, revision, accounts, secrets } = JSON.parse(fs.readFileSync(0))
   const facts = [`decree ${from.decree}`, date ? `dated ${date}` : "date not known", keys !== null && `keys: ${keys}`]
   console.error(`The backup is of parliament ${from.parliament}: ${facts.filter(Boolean).join(", ")}.`)
+  if (accounts !== undefined) {
+    const urls = secrets === "new" ? "need new URLs" : "keep their URLs of that time, even revoked ones"
+    console.error(`The accounts ${accounts.join(", ")} return with their rights of that time, and ${urls}.`)
+  }
   if (revision !== undefined)
     console.error(`It has revision ${revision} of its law. Priests with a higher one run its migrate at once.`)
 ' <"$work/backup.json"

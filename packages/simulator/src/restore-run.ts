@@ -1,5 +1,8 @@
-import { restore } from '@paxon/god'
-import { SimulatedDisk } from '@paxon/ledger'
+import { refound, restore } from '@paxon/god'
+import { KeyValueLaw } from '@paxon/law'
+import { readLedger, SimulatedDisk } from '@paxon/ledger'
+import { MemoryNetwork } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
 import { KEYS, SwitchChecker, type Which } from './checkers/switches.js'
 import { Faults } from './faults/faults.js'
 import { isLedgerFault } from './faults/ledger-faults.js'
@@ -8,12 +11,18 @@ import { Chance } from './world/chance.js'
 import { FollowingProgram } from './world/followers.js'
 import { GodHost } from './world/god-host.js'
 import { FIRST_DATE, PriestHost, type World } from './world/hosts.js'
+import { SimulatedProcess } from './world/process.js'
 import { attempt, type ProgramPlan, SimulatedProgram, steady } from './world/programs.js'
 
-/** One seed in eight has an extra run, in which the parliament is replaced under programs that follow it. */
-export const drawsRestore = (seed: number): boolean => new Chance(`${seed}`).split('has a restore').happens(1 / 8)
+/**
+ * One seed in eight has an extra run, in which the parliament is replaced under programs that follow it. One in sixteen
+ * of the others has such a run in which it is refounded.
+ */
+export const drawsRestore = (seed: number): boolean => draws(seed, 'restore', 1 / 8) || drawsRefound(seed)
+export const drawsRefound = (seed: number): boolean => !draws(seed, 'restore', 1 / 8) && draws(seed, 'refound', 1 / 16)
+const draws = (seed: number, what: string, share: number) => new Chance(`${seed}`).split(`has a ${what}`).happens(share)
 
-/** In the other runs, a new parliament is founded, which gives out the same decree numbers again. */
+/** In the other runs without `refound`, a new parliament is founded, which gives out the same decree numbers again. */
 const RESTORE_SHARE = 2 / 3
 /** The time from the start to the backup, from there to the old parliament's end, and then until the new one starts. */
 const STEP_MS = { backup: [200, 3_000], end: [200, 3_000], outage: [1, 4_000] } as const
@@ -22,7 +31,17 @@ const FAULTS_MS = 3_000
 /** The time allowed after the faults for each job to succeed. A lock of the backup may first have to expire. */
 const JOBS_MS = 120_000
 const MIRRORS_MS = 40_000
+/** The time in which a returning priest of a refounded parliament must stop, on a reliable network. */
+const STOP_MS = 20_000
 const FOLDER = '/restored'
+
+/** The folders that `restore` or `refound` has written to `FOLDER`. */
+interface Written {
+  /** For the run's log. */
+  readonly how: string
+  readonly disk: SimulatedDisk
+  readonly names: readonly string[]
+}
 
 export interface RestoreSite {
   /** The priests and the god of the first parliament, which is founded, and their faults. */
@@ -34,8 +53,8 @@ export interface RestoreSite {
 }
 
 /**
- * Replaces a parliament at the same addresses, by a restore from an older backup or by a new founding, while programs
- * with `followRestore` use it. The plan is that of the run with programs, and both parliaments suffer its faults.
+ * Replaces a parliament at the same addresses, by a restore from an older backup, by `refound` or by a new founding,
+ * while programs with `followRestore` use it. The plan is that of the run with programs, and both parliaments suffer its faults.
  */
 export class RestoreRun {
   private readonly world: World
@@ -56,7 +75,10 @@ export class RestoreRun {
     const { world, site, chance, checker } = this
     const { scheduler, verdict, trace, plan } = world
     const { services = [], ttlMs = 0 } = plan.programs ?? {}
-    const urlsOf = (at: readonly string[]) => site.hosts.filter(({ name }) => at.includes(name)).map(({ url }) => url)
+    const isRefound = drawsRefound(plan.seed)
+    // After `refound`, only some of the addresses have a priest.
+    const urlsOf = (at: readonly string[]) =>
+      site.hosts.filter(({ name }) => isRefound || at.includes(name)).map(({ url }) => url)
     const programs = services.map((service) => {
       const of = { ...service, ttlMs, followRestore: true } as const
       return new FollowingProgram(world, of, urlsOf(service.at), chance.split(service.name), checker)
@@ -72,10 +94,17 @@ export class RestoreRun {
     site.faults.end()
     trace.log(scheduler.now, '*', 'the parliament is destroyed')
     site.god.leave()
-    for (const host of site.hosts) host.destroy()
+    for (const host of site.hosts) host.switchOff()
     operator.close()
     await this.pass(chance.logBetween(...STEP_MS.outage))
-    const faults = await this.replace(operator.backup)
+    const refounded = isRefound ? await this.refound() : null
+    // A priest without a founding would join the new parliament, and the first one's checkers cannot follow it there.
+    const lost = site.hosts.filter(
+      ({ name, disk, folder }) =>
+        refounded?.names.includes(name) === false && readLedger(disk, folder)?.durableState.founding != null,
+    )
+    for (const host of site.hosts) if (!lost.includes(host)) host.destroy()
+    const faults = this.replace(refounded ?? (await this.restore(operator.backup)))
     faults.begin()
     await this.pass(FAULTS_MS)
     faults.end()
@@ -91,36 +120,78 @@ export class RestoreRun {
       verdict.wrong(
         `the store has ${state}, and the mirrors have ${programs.map(({ mirrored }) => mirrored).join('; ')}`,
       )
+    await this.bringBack(lost)
   }
 
-  /** Starts the new parliament. @param backup null for a new founding @returns its faults, which have not begun */
-  private async replace(backup: Uint8Array | null): Promise<Faults> {
+  /** Starts the priests that were taken for lost. Those that still have a vote must stop by themselves. */
+  private async bringBack(lost: readonly PriestHost[]): Promise<void> {
+    if (lost.length === 0) return
+    this.world.trace.log(this.world.scheduler.now, '*', 'the lost priests return')
+    for (const host of lost) host.startReplaced()
+    await this.pass(STOP_MS)
+    const running = lost.filter((host) => host.isSeated).map(({ name }) => name)
+    if (running.length > 0)
+      this.world.verdict.wrong(`${running.join(', ')} of the former parliament still run beside its successor`)
+  }
+
+  /** Starts the new parliament. @param written null for a new founding @returns its faults, which have not begun */
+  private replace(written: Written | null): Faults {
     const { plan, scheduler, trace } = this.world
     const chance = this.chance.split('new parliament')
     // The checkers of seats replay the roll from decree 1, and so could not follow a readmission after a restore.
     const spared = Object.entries(plan.faults).filter(([fault]) => !isLedgerFault(fault))
-    const world = this.site.worldWith({ ...plan, faults: Object.fromEntries(spared) })
-    const hosts = plan.priests.map((priest) => new PriestHost(world, priest, chance.split(priest.name)))
+    const priests = plan.priests.filter(({ name }) => written?.names.includes(name) ?? true)
+    const world = this.site.worldWith({ ...plan, priests, faults: Object.fromEntries(spared) })
+    const hosts = priests.map((priest) => new PriestHost(world, priest, chance.split(priest.name)))
     world.monitor.hosts = hosts
     this.observe(hosts, 'new')
-    if (backup !== null) await this.restoreTo(hosts, backup, chance.split('folders'))
-    trace.log(scheduler.now, '*', backup === null ? 'a new parliament is founded' : 'the backup is restored')
-    const names = backup === null ? hosts.map(({ name }) => name) : []
+    if (written !== null)
+      for (const host of hosts) host.disk.putBack(host.folder, written.disk.copyOf(`${FOLDER}/${host.name}`))
+    trace.log(scheduler.now, '*', written?.how ?? 'a new parliament is founded')
+    const names = written === null ? hosts.map(({ name }) => name) : []
     const god = new GodHost(world, { host: GOD, names, alpha: plan.alpha }, chance.split(GOD))
     god.start()
     for (const host of hosts) host.start()
     return new Faults(world, hosts, [god], chance.split('strikes'))
   }
 
-  /** Runs the product's `restore`, and copies each folder to its machine. */
-  private async restoreTo(hosts: readonly PriestHost[], file: Uint8Array, chance: Chance): Promise<void> {
+  /** Returns the options of `restore` and `refound` on an operator's machine. */
+  private desk(chance: Chance) {
     const { scheduler } = this.world
     const later = (call: () => void) => void scheduler.after(0, call)
     const disk = new SimulatedDisk({ random: chance.next, later })
     const removeFolder = (path: string) => disk.wipe(path)
-    const unixMs = () => FIRST_DATE + scheduler.now
-    await awaited(this.world, restore({ file, dir: FOLDER, disk, removeFolder, later, randomHex: chance.hex, unixMs }))
-    for (const host of hosts) host.disk.putBack(host.folder, disk.copyOf(`${FOLDER}/${host.name}`))
+    return { dir: FOLDER, disk, removeFolder, later, randomHex: chance.hex, unixMs: () => FIRST_DATE + scheduler.now }
+  }
+
+  /** Runs the product's `restore`. @returns null if there is no backup */
+  private async restore(file: Uint8Array | null): Promise<Written | null> {
+    if (file === null) return null
+    const desk = this.desk(this.chance.split('new parliament').split('folders'))
+    const restored = await awaited(this.world, restore({ ...desk, file }))
+    return restored && { how: 'the backup is restored', disk: desk.disk, names: restored.priests }
+  }
+
+  /** Runs the product's `refound` on the ledgers of a minority. @returns null if they are too damaged for that */
+  private async refound(): Promise<Written | null> {
+    const { world, site } = this
+    const chance = this.chance.split('refound')
+    const desk = this.desk(chance)
+    const left = chance.shuffled(site.hosts).slice(0, chance.integer(1, Math.max(1, Math.floor(site.hosts.length / 2))))
+    for (const { name, disk, folder } of left) desk.disk.putBack(`/saved/${name}`, disk.copyOf(folder))
+    const priests = left.map(({ name }) => name)
+    const law = new KeyValueLaw()
+    this.checker.observe(law, 'former')
+    const refounded = refound({
+      ...desk,
+      folders: priests.map((name) => `/saved/${name}`),
+      priests,
+      law,
+      network: new MemoryNetwork(world.links.hub, 'operator'),
+      clock: new SimulatedProcess(world.scheduler, 1, 0).clock,
+      secret: world.plan.secret ?? undefined,
+    }).catch((error) => (error instanceof ParliamentError && error.code === 'USAGE' ? null : Promise.reject(error)))
+    return (await awaited(world, refounded)) && { how: 'the parliament is refounded', disk: desk.disk, names: priests }
   }
 
   private observe(hosts: readonly PriestHost[], which: Which): void {

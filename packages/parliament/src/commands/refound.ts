@@ -59,7 +59,7 @@ export const refound = command({
     const { parliament, decree, from, running, unreached, leases, accounts } = refounded
     print(
       json,
-      { parliament, decree, priests: refounded.priests, from, running, unreached, leases, accounts },
+      { parliament, decree, priests: refounded.priests, from, running, unreached, leases, accounts, secrets },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...(from.damage ?? []).map((what) => `Damage in ${what}.`),

@@ -65,6 +65,7 @@ export const restore = command({
         keys,
         revision,
         accounts,
+        secrets,
       },
       [
         `The backup${latest === null ? '' : ' with the highest decree'} is ${latest ?? (file === '-' ? 'on stdin' : file)}: ${facts.filter(Boolean).join(', ')}.`,

@@ -140,9 +140,12 @@ export const priestSettings = {
     ),
     { up: true, option: (allowOrigins) => ({ environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins })) }) },
   ),
-  resume: row(flag('start although it stopped because of an error (STOPPED.json)'), {
-    option: (resume) => ({ resume }),
-  }),
+  resume: row(
+    flag('start although it stopped because of an error, or because its parliament was replaced (STOPPED.json)'),
+    {
+      option: (resume) => ({ resume }),
+    },
+  ),
   'print-config': row(flag('show each setting and where it came from, and exit')),
   'log-level': row(logLevel, { up: true }),
   'log-format': row(logFormat),

@@ -41,6 +41,21 @@ test('any priest has the state saved, and any other one goes on sending it', asy
   expect(backup).toMatchObject({ decree, level: LATEST_LEVEL, law: { name: 'key-value', version: 1 }, priests: NAMES })
 })
 
+test('the first request waits until the snapshot is agreed, but not for long at a priest that is cut off', async () => {
+  const island = await Island.founded(...NAMES)
+  const { name } = island.follower
+  const citizen = island.citizen(name)
+  const timed = async (decree: number) => {
+    const began = island.clock.now()
+    const reply = await citizen.reply(citizen.ask({ type: 'saved', left: 600_000, decree, offset: null }))
+    return [reply.type === 'error' ? reply.code : reply.type, Math.floor((island.clock.now() - began) / 50)]
+  }
+  const decree = await save(citizen)
+  expect(await timed(decree)).toEqual(['answer', 0])
+  for (const other of NAMES) if (other !== name) island.hub.blackhole(name, other)
+  expect(await timed(decree + 1)).toEqual(['BEHIND', expect.closeTo(22, -1)])
+})
+
 test('a priest sends four backups at once; the next begins when one is complete, gone or silent', async () => {
   const island = await Island.founded('alpha')
   const first = island.citizen('alpha')

@@ -1,8 +1,10 @@
 import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
 import { Premise } from '../../../citizen/src/premises.js'
 import { LiveWatch } from '../../../citizen/src/watches/live-watch.js'
+import { Predecessors } from '../../../priest/src/succession.js'
 import { Office } from '../../../synod/src/election/office.js'
 import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.js'
+import { drawsRefound } from '../../src/restore-run.js'
 import { small } from './first-failure.js'
 
 /** Several seeds may have to run until one shows the bug. */
@@ -31,6 +33,11 @@ describe('the run with a restore finds', () => {
   test('a lock that outlives its parliament', async () => {
     jest.spyOn(LeaseRenewer.prototype, 'parliamentReplaced').mockImplementation(() => {})
     await expectFound(/has outlived its parliament/, seedsFrom(9, 60), run)
+  })
+
+  test('priests that go on beside the parliament that has replaced theirs', async () => {
+    jest.spyOn(Predecessors.prototype, 'of').mockReturnValue([])
+    await expectFound(/still run beside its successor/, seedsFrom(1, 200).filter(drawsRefound), run)
   })
 
   test('atomically combining the reads of two parliaments', async () => {
