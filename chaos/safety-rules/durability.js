@@ -21,6 +21,11 @@ export const DURABILITY = [
     test: [`${OPENING_TESTS}/crash.heavy.test.ts`, 'it is never tried again'],
   },
   {
+    name: 'deleted-page',
+    edit: [`${LEDGER}/file/file-ledger.ts`, 'this.page.file.isAt?.(path) === false', 'false'],
+    test: ['packages/ledger/test/file/folder-changes.test.ts', 'reports no further sync'],
+  },
+  {
     name: 'unsynced-page',
     edit: [`${LEDGER}/file/next-page.ts`, 'disk.syncFolder(folder, done)', 'file.sync(done)'],
     test: [`${OPENING_TESTS}/crash.heavy.test.ts`, 'all that was answered for is there'],

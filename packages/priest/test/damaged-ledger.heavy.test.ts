@@ -57,19 +57,20 @@ test('a priest that cannot read a page logs it once for each decree, and whoever
   const { passed } = damaged.status
   expect(third.status.passed).toBe(passed)
   const folder = `island/${damaged.name}/ledger`
-  for (const page of damaged.disk.list(folder) ?? []) if (page.endsWith('.page')) damaged.disk.wipe(`${folder}/${page}`)
+  for (const page of damaged.disk.list(folder) ?? [])
+    if (page.endsWith('.page')) damaged.disk.cut(`${folder}/${page}`, 0)
   const told = () => damaged.log.filter((line) => line.startsWith('unreadable'))
   third.kill()
   void absent.start()
   await island.until(() => told().length > 0)
   await island.pass(2_000)
-  expect(told()).toEqual([expect.stringMatching(/^unreadable: .*decree 1 cannot be read from \S+\.page: ENOENT/)])
+  expect(told()).toEqual([expect.stringMatching(/^unreadable: .*decree 1 cannot be read from \S+\.page: its bytes/)])
   expect([damaged.isUp, absent.status.passed]).toEqual([true, 0])
   void third.start()
   await island.until(() => absent.status.passed >= passed)
 })
 
-test.each(['flipped', 'deleted'])(
+test.each(['flipped', 'cut off'])(
   'a president that alone knows that a decree has passed, and finds it %s, hands over so that B3 recovers it',
   async (fault) => {
     const island = await Island.founded('alpha', 'beta', 'gamma')
@@ -92,7 +93,7 @@ test.each(['flipped', 'deleted'])(
     const { disk } = president
     const folder = `island/${president.name}/ledger`
     const page = `${folder}/${disk.list(folder)?.findLast((name) => name.endsWith('.page'))}`
-    if (fault === 'deleted') disk.wipe(page)
+    if (fault === 'cut off') disk.cut(page, 0)
     else disk.flip(page, Buffer.from(disk.read(page, 0, disk.size(page))).indexOf('needle'), 1)
     for (const host of [voter, absent]) void host.start()
     const { applied } = president.status
@@ -128,6 +129,16 @@ test('a priest whose newest ledger file is lost does not vote, so no read misses
   void president.start()
   await island.until(() => follower.status.state === 'legislator')
   expect((await read()).value).toBe('blue')
+})
+
+test('priests whose folders are deleted stop, and acknowledge no further write', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const hosts = island.names.map((name) => island.host(name))
+  const citizen = citizenOf(island, island.names)
+  await settled(island, citizen.put('colour', 'blue'))
+  for (const { disk } of hosts) disk.wipe('island')
+  await expect(settled(island, citizen.put('colour', 'green'), 60_000)).rejects.toThrow()
+  expect(hosts.filter(({ isUp }) => isUp).length).toBeLessThan(2)
 })
 
 test('a priest that stops after a failed sync says to reboot, but not after a full disk', async () => {

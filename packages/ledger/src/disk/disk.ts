@@ -24,6 +24,8 @@ export interface Disk {
    */
   read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array
   size(path: string): number
+  /** Whether the file has further names (hard links), under which a write to it would show too. @throws ENOENT */
+  isShared?(path: string): boolean
   /**
    * Creates a file and opens it for writing. An existing file is unlinked first, not truncated. A write of an earlier,
    * abandoned ledger may still be in flight, and must not land in the new file.
@@ -67,6 +69,8 @@ export interface DiskFile {
    * meanwhile. Never calls `done` synchronously.
    */
   fill(from: number, to: number, done: (error: NodeJS.ErrnoException | null) => void): void
+  /** Whether `path` still names this file. False only if it is known to name no file, or another one. */
+  isAt?(path: string): boolean
   /** Truncates the file to `size`. Only for discarding bytes that were never synced. @throws EIO and the like */
   cut(size: number): void
   /**
@@ -103,8 +107,23 @@ export const asErrno = (error: unknown): NodeJS.ErrnoException =>
     ? (error as NodeJS.ErrnoException)
     : new Error(String(error))
 
-/** Like `disk.read`, but returns null if some of the bytes are unreadable (EIO). */
-export function readOrNull(disk: Disk, path: string, offset: number, length: number, into?: Uint8Array): Buffer | null {
+/**
+ * Like `disk.read`, but returns null if some of the bytes are unreadable (EIO). It tries twice, since a read of a
+ * network volume can fail although every byte is intact.
+ */
+export const readOrNull: typeof readOnce = (...read) => readOnce(...read) ?? readOnce(...read)
+
+/** Like `disk.readLater`, but tries twice, as {@link readOrNull} does. */
+export function readLaterOrAgain(
+  disk: Disk,
+  ...[path, offset, length, done, into]: Parameters<Disk['readLater']>
+): void {
+  const again: typeof done = (error, bytes) =>
+    errorCode(error) === 'EIO' ? disk.readLater(path, offset, length, done, into) : done(error, bytes)
+  disk.readLater(path, offset, length, again, into)
+}
+
+function readOnce(disk: Disk, path: string, offset: number, length: number, into?: Uint8Array): Buffer | null {
   try {
     return asBuffer(disk.read(path, offset, length, into))
   } catch (error) {
@@ -128,11 +147,11 @@ const UNREADABLE = 0x55
  * sectors are lost.
  */
 export function readSkippingBadSectors(disk: Disk, path: string, offset: number, length: number): Buffer {
-  const whole = readOrNull(disk, path, offset, length)
+  const whole = readOnce(disk, path, offset, length)
   if (whole !== null) return whole
   const bytes = Buffer.alloc(Math.max(0, Math.min(length, disk.size(path) - offset)), UNREADABLE)
   for (let at = 0, unreadable = 0; at < bytes.length && unreadable < UNREADABLE_MAX; at += RETRY_BYTES) {
-    const piece = readOrNull(disk, path, offset + at, Math.min(RETRY_BYTES, bytes.length - at))
+    const piece = readOnce(disk, path, offset + at, Math.min(RETRY_BYTES, bytes.length - at))
     if (piece === null) unreadable += 1
     else bytes.set(piece, at)
   }

@@ -86,6 +86,10 @@ export class NodeDisk implements Disk {
     return fs.statSync(this.absolute(path)).size
   }
 
+  isShared(path: string): boolean {
+    return fs.statSync(this.absolute(path)).nlink > 1
+  }
+
   create(name: string): DiskFile {
     const path = this.absolute(name)
     try {
@@ -93,11 +97,11 @@ export class NodeDisk implements Disk {
     } catch (error) {
       if (errorCode(error) !== 'ENOENT') throw error
     }
-    return new NodeFile(fs.openSync(path, 'wx', 0o600))
+    return new NodeFile(fs.openSync(path, 'wx', 0o600), this)
   }
 
   reopen(path: string): DiskFile {
-    return new NodeFile(fs.openSync(this.absolute(path), 'r+'))
+    return new NodeFile(fs.openSync(this.absolute(path), 'r+'), this)
   }
 
   rename(from: string, to: string): void {
@@ -198,9 +202,13 @@ const NO_BYTES = new Uint8Array(0)
 
 class NodeFile implements DiskFile {
   private readonly fd: number
+  private readonly disk: Disk
+  /** The last result of fstat, which saves {@link isAt} a system call. */
+  private known: fs.Stats | null = null
 
-  constructor(fd: number) {
+  constructor(fd: number, disk: Disk) {
     this.fd = fd
+    this.disk = disk
   }
 
   write(bytes: Uint8Array, offset: number): number {
@@ -218,6 +226,16 @@ class NodeFile implements DiskFile {
       if (error === null && written > 0) this.fill(from + written, to, done)
       else done(error ?? noSpaceError())
     })
+  }
+
+  isAt(path: string): boolean {
+    try {
+      const { dev, ino } = fs.statSync(this.disk.absolute(path))
+      if (this.known?.ino !== ino || this.known.dev !== dev) this.known = fs.fstatSync(this.fd)
+      return this.known.ino === ino && this.known.dev === dev
+    } catch (error) {
+      return errorCode(error) !== 'ENOENT' && errorCode(error) !== 'ENOTDIR'
+    }
   }
 
   cut(size: number): void {

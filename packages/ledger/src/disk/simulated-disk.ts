@@ -161,6 +161,16 @@ export class SimulatedDisk implements Disk {
     return copy
   }
 
+  /** Copies the files in a folder and below with hard links, as `cp -al` does. */
+  link(folder: string, to: string): void {
+    for (const [path, file] of [...this.files]) {
+      if (!isIn(folder, path)) continue
+      const name = to + path.slice(folder.length)
+      this.makeFolder(folderOf(name))
+      for (const names of [this.files, this.durableFiles]) names.set(name, file)
+    }
+  }
+
   /** Injects damage: replaces a folder with an old copy. No process may be using it. */
   putBack(folder: string, copy: FolderCopy): void {
     this.wipe(folder)
@@ -195,6 +205,11 @@ export class SimulatedDisk implements Disk {
 
   size(path: string): number {
     return this.file(path).size
+  }
+
+  isShared(path: string): boolean {
+    const file = this.file(path)
+    return [...this.files].some(([name, other]) => other === file && name !== path)
   }
 
   create(path: string): DiskFile {
@@ -313,6 +328,7 @@ export class SimulatedDisk implements Disk {
           handle.sync(filled)
         }, 0)
       },
+      isAt: (path) => this.files.get(path) === file,
       cut: (size) => {
         beginChange()
         file.cut(size)

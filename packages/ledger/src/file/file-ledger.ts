@@ -1,7 +1,7 @@
 import { SNAPSHOTS_LEVEL } from '@paxon/law'
 import { type DurableState, heldToOf, invariant, type LedgerRecord, type Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asBuffer, asErrno, type Disk, type DiskFile, writeAll } from '../disk/disk.js'
+import { asBuffer, asErrno, type Disk, type DiskFile, readLaterOrAgain, writeAll } from '../disk/disk.js'
 import { CutError, type Ledger, type Opened, type ReadError } from '../ledger.js'
 import { noteFailedSync } from '../opening/torn-write.js'
 import { FileNotes } from '../snapshots/file-notes.js'
@@ -55,7 +55,7 @@ export interface FileLedgerOptions {
  *
  *     idle ── flush, the batch fits into the page ──▶ writing ── synced ──▶ idle
  *     idle ── flush, it does not fit ──▶ awaiting page ──▶ making page ── synced ──▶ idle
- *     any of these ── a write or sync fails ──▶ failed
+ *     any of these ── a write or sync fails, or the page is gone ──▶ failed
  *     idle or failed ── close() was called ──▶ closing ──▶ closed
  *     making page ── abandon() ──▶ abandoning ── the step in flight ends ──▶ abandoned
  *     any other but closed ── abandon() ──▶ abandoned
@@ -238,6 +238,9 @@ export class FileLedger implements Ledger {
 
   flush(): void {
     if (this.stage.kind !== 'idle' || (this.nextBatch.isEmpty && !this.mustTurnPage)) return
+    // Writes and fsyncs succeed on a deleted file too, but the next start would not find the batch.
+    const path = `${this.options.folder}/${pageName(this.page.page)}`
+    if (this.page.file.isAt?.(path) === false) return this.fail(new PageGoneError(path))
     const batch = this.nextBatch.build(this.link.batch + 1, this.owner.format)
     const { nextBatch } = this
     this.nextBatch = this.currentBatch
@@ -356,10 +359,10 @@ export class FileLedger implements Ledger {
   /** Marks the current page as followed by `next`. That closes its file, so `pageFile` moves on at once. */
   private leavePageFor(next: NewPage, then: () => void): void {
     this.pageFile = new PageFile(next.file)
-    markFollowed(this.page.file, (error) => {
+    markFollowed(this.options.disk, this.options.folder, this.page, (error) => {
       if (this.stage.kind === 'abandoning') this.release('abandoned')
       else if (error === null) then()
-      else this.fail(error)
+      else this.fail(asErrno(error))
     })
   }
 
@@ -465,7 +468,7 @@ export class FileLedger implements Ledger {
     const { disk, folder, owner, later } = this.options
     // Delete the preallocated next page first. On a full disk, `noteFailedSync` needs that space for its marker file.
     this.preallocator.close()
-    removePreallocatedFile(disk, folder)
+    if (!(error instanceof PageGoneError)) removePreallocatedFile(disk, folder)
     if (stage.kind === 'writing') noteFailedSync(disk, folder, { page: this.page.page, start: owner.start }, stage.seal)
     // Report asynchronously: right after the ledger is opened, the caller has not set `onFailed` yet.
     later(() => {
@@ -519,7 +522,7 @@ export class FileLedger implements Ledger {
     const { disk, folder } = this.options
     const path = `${folder}/${pageName(page)}`
     this.fileOperations.run((finished) => {
-      disk.readLater(path, offset, end - offset, (error, bytes) => {
+      readLaterOrAgain(disk, path, offset, end - offset, (error, bytes) => {
         finished()
         const decrees = error === null ? readDecrees(asBuffer(bytes), range, maxBytes) : []
         if (decrees.length > 0) done({ from, decrees }, null)
@@ -558,6 +561,15 @@ class PageFile {
     if (this.stage !== 'idle') return
     this.stage = 'closed'
     this.file.close()
+  }
+}
+
+/** The current page has lost its name. Its folder may belong to another ledger by now, so nothing there is touched. */
+class PageGoneError extends Error {
+  readonly code = 'ENOENT'
+
+  constructor(path: string) {
+    super(`${path} was deleted, moved or replaced while the priest ran`)
   }
 }
 

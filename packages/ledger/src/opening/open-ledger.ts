@@ -1,7 +1,6 @@
 import type { DurableState, Identity, Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import {
-  asBuffer,
   asErrno,
   type Disk,
   type DiskFile,
@@ -10,7 +9,6 @@ import {
   isFileError,
   readSkippingBadSectors,
   removeIfThere,
-  writeAll,
 } from '../disk/disk.js'
 import { applyBatch } from '../file/decree-index.js'
 import { FileLedger } from '../file/file-ledger.js'
@@ -18,17 +16,17 @@ import {
   makePage,
   markFollowed,
   type NewPage,
-  preallocatedPath,
   preallocateNow,
-  publishPage,
   removePreallocatedFile,
+  type WholePage,
+  writePage,
 } from '../file/next-page.js'
-import { FOLLOWED_MARK, FOLLOWED_OFFSET, pageName } from '../file/page.js'
+import { pageName } from '../file/page.js'
 import { snapshotFileOf } from '../snapshots/snapshot-file.js'
 import { archiveOf } from './archives.js'
 import { foldersIn, type Opening, readOpening } from './opening-cases.js'
 import { snapshotName } from './opening-snapshots.js'
-import { doubtedFolderName, type IntactPage } from './read-pages.js'
+import { doubtedFolderName } from './read-pages.js'
 import { removeFailedSyncNote } from './torn-write.js'
 
 export interface OpenOptions {
@@ -129,27 +127,15 @@ class LedgerOpening {
    * Copies the given pages into new files before anything depends on them, since an fsync of the old files may have
    * failed.
    */
-  private rewritePages(opening: Opening, [next, ...rest]: readonly IntactPage[]): void {
+  private rewritePages(opening: Opening, [next, ...rest]: readonly WholePage[]): void {
     if (next === undefined) return this.attempt(() => this.syncSnapshots(opening))
     this.writePage(this.folder, next, () => this.rewritePages(opening, rest))
   }
 
-  private writePage(folder: string, { page, bytes }: IntactPage, then: () => void): void {
-    this.attempt(() => {
-      const { disk } = this.options
-      const file = disk.create(preallocatedPath(folder))
-      const end = (error: unknown) => {
-        file.close()
-        if (error === null) then()
-        else this.fail(error)
-      }
-      try {
-        writeAll(file, bytes, 0)
-      } catch (error) {
-        return end(error)
-      }
-      publishPage(disk, folder, file, page, end)
-    })
+  private writePage(folder: string, page: WholePage, then: () => void): void {
+    this.attempt(() =>
+      writePage(this.options.disk, folder, page, (error) => (error === null ? then() : this.fail(error))),
+    )
   }
 
   /**
@@ -206,17 +192,8 @@ class LedgerOpening {
 
   private markPages([page, ...rest]: readonly number[], then: () => void): void {
     if (page === undefined) return then()
-    const { disk } = this.options
-    const path = `${this.folder}/${pageName(page)}`
-    const next = () => this.markPages(rest, then)
-    this.attempt(() => {
-      const file = reopenIfAllowed(disk, path)
-      if (file !== null) return markFollowed(file, (error) => (error === null ? next() : this.fail(error)))
-      // The page is write-protected, for example since root has copied it here. Replace it with a marked copy.
-      const bytes = asBuffer(disk.read(path, 0, disk.size(path)))
-      FOLLOWED_MARK.copy(bytes, FOLLOWED_OFFSET)
-      this.writePage(this.folder, { page, bytes }, next)
-    })
+    const marked = (error: unknown) => (error === null ? this.markPages(rest, then) : this.fail(error))
+    this.attempt(() => markFollowed(this.options.disk, this.folder, { page }, marked))
   }
 
   /**
@@ -330,16 +307,6 @@ class LedgerOpening {
             cause,
           })
     this.done({ ok: false, error })
-  }
-}
-
-/** Opens a file for writing. Returns null if its permissions forbid that. */
-function reopenIfAllowed(disk: Disk, path: string): DiskFile | null {
-  try {
-    return disk.reopen(path)
-  } catch (error) {
-    if (errorCode(error) === 'EACCES') return null
-    throw error
   }
 }
 

@@ -6,7 +6,7 @@ import type { Disk } from '../disk/disk.js'
 import { type Batch, BatchBuilder, CHAIN_START, type ChainLink, sameLink } from '../file/batch.js'
 import { copyOfState, writeCheckpoint } from '../file/checkpoint.js'
 import { DecreeIndex } from '../file/decree-index.js'
-import type { Owner } from '../file/next-page.js'
+import type { Owner, WholePage } from '../file/next-page.js'
 import { type Header, pageName } from '../file/page.js'
 import type { OpeningCase } from '../ledger.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
@@ -20,7 +20,6 @@ import {
   withoutOutdated,
 } from './opening-snapshots.js'
 import {
-  type IntactPage,
   type LedgerFolder,
   latestFormat,
   latestStart,
@@ -58,7 +57,7 @@ export interface Opening {
    * Pages to copy into new files first: after a failed fsync, their last batch or directory entry may exist only in the
    * OS cache.
    */
-  readonly pagesToRewrite: readonly IntactPage[]
+  readonly pagesToRewrite: readonly WholePage[]
   /** Pages to mark as followed by another once the fresh page is durable. */
   readonly pagesToMark: readonly number[]
   /** Pages of an untrusted ledger, to be moved into their own folder once the fresh page is durable. */

@@ -19,7 +19,9 @@ export interface SnapshotFolder {
   readonly received: readonly { readonly number: number; readonly name: string }[]
   /** Files to delete, such as damaged or unfinished snapshots. */
   readonly useless: readonly string[]
-  /** The subset of `useless` that was completely written but has a damaged header. */
+  /** Snapshots that the disk could not read. They may be intact, so they stay until they are outdated. */
+  readonly unreadable: readonly { readonly number: number; readonly name: string }[]
+  /** The files that were completely written, but whose header is damaged or unreadable. */
   readonly withBadHeader: readonly string[]
   readonly findings: readonly string[]
 }
@@ -36,14 +38,17 @@ export function readSnapshotFolder(disk: Disk, folder: string, birth: Birth | nu
   const ofOthers: string[] = []
   const received: { number: number; name: string }[] = []
   const useless: string[] = []
+  const unreadable: { number: number; name: string }[] = []
   const withBadHeader: string[] = []
   for (const name of disk.list(folder) ?? []) {
     const file = snapshotFileOf(name)
     if (file?.kind === 'receiving') received.push({ number: file.number, name })
     if (file === null || file.kind === 'receiving') continue
-    const header = readSnapshotHeader(readOrNull(disk, `${folder}/${name}`, 0, BLOCK_BYTES) ?? Buffer.alloc(0))
+    const block = readOrNull(disk, `${folder}/${name}`, 0, BLOCK_BYTES)
+    const header = block && readSnapshotHeader(block)
     const isDamaged = header?.number !== file.number
-    if (file.kind === 'writing' || isDamaged) useless.push(name)
+    if (file.kind !== 'writing' && block === null) unreadable.push({ number: file.number, name })
+    else if (file.kind === 'writing' || isDamaged) useless.push(name)
     if (file.kind !== 'writing' && isDamaged) withBadHeader.push(name)
     if (file.kind === 'writing' || isDamaged) continue
     const { number, digest, bytes } = header
@@ -53,7 +58,7 @@ export function readSnapshotFolder(disk: Disk, folder: string, birth: Birth | nu
     else if (list.find(number)?.agreed !== true) list.put({ number, digest, bytes, agreed: file.kind === 'agreed' })
   }
   const findings = withBadHeader.map((name) => `${name}: its header is damaged`)
-  return { complete: list.all, ofOthers, received, useless, withBadHeader, findings }
+  return { complete: list.all, ofOthers, received, useless, unreadable, withBadHeader, findings }
 }
 
 export const snapshotName = ({ number, agreed }: SnapshotInfo): string =>
@@ -72,19 +77,25 @@ export function* chooseSnapshot(
   keptFrom: number,
 ): Generator<void, SnapshotChoice> {
   const damaged: SnapshotInfo[] = []
+  const [useless, unreadable] = [[...found.useless], [...found.unreadable]]
   let chosen: SnapshotInfo | null = null
   for (const info of [...found.complete].reverse()) {
     if (!info.agreed || info.number + 1 < keptFrom) continue
-    if (yield* isIntact(disk, `${folder}/${snapshotName(info)}`, info)) {
+    const name = snapshotName(info)
+    const isWhole = yield* isIntact(disk, `${folder}/${name}`, info)
+    if (isWhole) {
       chosen = info
       break
     }
     damaged.push(info)
+    if (isWhole === null) unreadable.push({ number: info.number, name })
+    else useless.push(name)
   }
   const snapshots = {
     ...found,
     complete: found.complete.filter((info) => !damaged.includes(info)),
-    useless: [...found.useless, ...damaged.map(snapshotName)],
+    useless,
+    unreadable,
     findings: [...found.findings, ...damaged.map((info) => `${snapshotName(info)} is damaged`)],
   }
   return { snapshots, chosen }
@@ -122,13 +133,14 @@ export function goOnFrom(
  * - Partial downloads that are not newer than the chosen snapshot.
  */
 export function withoutOutdated({ snapshots: folder, chosen }: SnapshotChoice, keptFrom: number): SnapshotFolder {
-  const isOutdated = ({ number }: SnapshotInfo): boolean => number + 1 < keptFrom
+  const isOutdated = ({ number }: { readonly number: number }): boolean => number + 1 < keptFrom
   return {
     ...folder,
     complete: folder.complete.filter((info) => !isOutdated(info)),
     useless: [
       ...folder.useless,
       ...folder.complete.filter(isOutdated).map(snapshotName),
+      ...folder.unreadable.filter(isOutdated).map(({ name }) => name),
       ...folder.received.filter(({ number }) => number <= (chosen?.number ?? 0)).map(({ name }) => name),
     ],
   }

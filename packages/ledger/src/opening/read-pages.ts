@@ -7,6 +7,7 @@ import { type Batch, batchAt, isAllZeros, nextLink, sameLink } from '../file/bat
 import { readCheckpoint } from '../file/checkpoint.js'
 import { nullIfMalformed } from '../file/checksummed-frame.js'
 import { applyBatch, DecreeIndex } from '../file/decree-index.js'
+import type { WholePage } from '../file/next-page.js'
 import {
   BLOCK_BYTES,
   BODY_FROM,
@@ -52,14 +53,9 @@ export type ScanResult = Verdict & {
    * Pages whose next page is lost. That page may have had the only durable copy of their last batch: after a failed
    * fsync, the batch or the file's name may exist only in the OS cache. So they must be rewritten before use.
    */
-  readonly pagesToRewrite: readonly IntactPage[]
+  readonly pagesToRewrite: readonly WholePage[]
   /** The first decree number from which no vote was lost to truncation. */
   readonly votesFrom: number
-}
-
-export interface IntactPage {
-  readonly page: number
-  readonly bytes: Buffer
 }
 
 /** Called once for each valid batch, in write order, with its location. */
@@ -135,7 +131,7 @@ class PageScanner {
   private readonly index = new DecreeIndex()
   private readonly damaged: string[] = []
   private readonly torn: string[] = []
-  private readonly pagesToRewrite: IntactPage[] = []
+  private readonly pagesToRewrite: WholePage[] = []
   private state = emptyDurableState()
   private votesFrom = 1
   private verdict: Verdict = { doubt: 'there is no page', last: null }
@@ -369,9 +365,7 @@ function summarizePage(disk: Disk, folder: string, page: number, latestFormat: n
     isIntactCheckpoint(header, checkpoint) &&
     header.page === page &&
     nullIfMalformed(() => readCheckpoint(checkpoint)) !== null
-  const readMark = () => readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length)
-  // Try twice, as for any other sector, so that one transient error does not put the ledger in doubt.
-  const mark = isReadable ? (readMark() ?? readMark()) : null
+  const mark = isReadable ? readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length) : null
   return {
     page,
     size,

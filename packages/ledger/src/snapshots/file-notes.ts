@@ -1,4 +1,4 @@
-import { asBuffer, asErrno, type Disk, removeIfThere, writeAll } from '../disk/disk.js'
+import { asBuffer, asErrno, type Disk, errorCode, readLaterOrAgain, removeIfThere, writeAll } from '../disk/disk.js'
 import { FrameBuffer, frameAt } from '../file/checksummed-frame.js'
 import type { FileOperationQueue } from '../file/next-page.js'
 
@@ -51,7 +51,7 @@ const NAME = /^notes-(\d+\.[0-9a-f]{16})-(\d+\.[0-9a-f]{16})$/
  * foreign file therefore shortens the history, and is never mistaken for "nothing changed".
  */
 export class FileNotes {
-  /** Called when a file could not be written or read, so that the notes only begin after decree `to`. */
+  /** Called when a file is damaged or could not be written, so that the notes only begin after decree `to`. */
   onLost: (to: number, why: string) => void = () => {}
   private readonly options: FileNotesOptions
   private parts: Part[] = []
@@ -115,9 +115,9 @@ export class FileNotes {
 
   /**
    * Reads the notes of up to `count` decrees after decree `after`. May return fewer, and returns none below
-   * {@link from}. May call `done` synchronously.
+   * {@link from}. After an `error` of the disk, a later call may succeed. May call `done` synchronously.
    */
-  read(after: number, count: number, done: (notes: readonly Uint8Array[]) => void): void {
+  read(after: number, count: number, done: (notes: readonly Uint8Array[], error?: Error) => void): void {
     if (after + 1 < this.from) return done([])
     const { open, lastRead } = this
     const part = this.parts.find(({ to }) => to > after)
@@ -125,19 +125,21 @@ export class FileNotes {
     const lines = lastRead?.part === part ? lastRead.lines : part.lines
     if (lines !== null) return done(linesIn(lines, after - part.after, count))
     const { disk, folder } = this.options
-    this.run(
-      part,
-      (end) => {
-        const path = `${folder}/${part.name}`
-        disk.readLater(path, 0, disk.size(path), (error, bytes) => {
-          const frame = error === null ? frameAt(asBuffer(bytes), 0, bytes.length) : null
-          if (frame?.head !== headOf(part)) return end(error ?? new Error('its bytes are damaged'))
-          this.lastRead = { part, lines: asBuffer(frame.body) }
-          end(null)
-        })
-      },
-      () => this.read(after, count, done),
-    )
+    const path = `${folder}/${part.name}`
+    const load = (end: (error: unknown) => void): void =>
+      readLaterOrAgain(disk, path, 0, disk.size(path), (error, bytes) => {
+        if (error !== null) return end(error)
+        const frame = frameAt(asBuffer(bytes), 0, bytes.length)
+        if (frame?.head === headOf(part)) this.lastRead = { part, lines: asBuffer(frame.body) }
+        else this.lose(part, 'its bytes are damaged')
+        end(null)
+      })
+    this.run(load, (error) => {
+      if (errorCode(error) === 'ENOENT') this.lose(part, asErrno(error).message)
+      // Any other error says nothing about the file's bytes, so the file stays.
+      else if (error !== null) return done([], asErrno(error))
+      this.read(after, count, done)
+    })
   }
 
   /** Removes the files whose notes are all for decrees below `before`. */
@@ -166,7 +168,7 @@ export class FileNotes {
 
   private write(part: Part, lines: Buffer): void {
     const { disk, folder } = this.options
-    this.run(part, (end) => {
+    const store = (end: (error: unknown) => void): void => {
       if (disk.list(folder) === null) disk.makeFolder(folder)
       const frames = new FrameBuffer()
       frames.add(headOf(part), [lines])
@@ -182,25 +184,28 @@ export class FileNotes {
         return written(error)
       }
       file.sync(written)
+    }
+    this.run(store, (error) => {
+      if (error === null) return
+      if (this.unwritten.length < UNWRITTEN_MAX) this.unwritten.push(part)
+      else this.lose(part, asErrno(error).message)
     })
   }
 
-  /**
-   * Queues a read or write of one file of notes. If it fails:
-   * - Notes that are still in memory are kept for a retry, up to `UNWRITTEN_MAX` files.
-   * - Otherwise they are lost. All earlier files are dropped too, since the history must have no gap.
-   */
-  private run(part: Part, operation: (end: (error: unknown) => void) => void, done?: () => void): void {
+  /** Drops a file of notes, and all earlier ones, since the history must have no gap. */
+  private lose(part: Part, why: string): void {
+    if (!this.parts.includes(part)) return
+    this.cut(part.to + 1)
+    this.onLost(part.to, `${part.name}: ${why}`)
+  }
+
+  /** Queues a read or write of one file of notes. `done` is not called after {@link close}. */
+  private run(operation: (end: (error: unknown) => void) => void, done: (error: unknown) => void): void {
     this.options.fileOperations.run((finished) => {
       if (this.isClosed) return finished()
       const end = (error: unknown) => {
-        if (error !== null && part.lines !== null && this.unwritten.length < UNWRITTEN_MAX) this.unwritten.push(part)
-        else if (error !== null && this.parts.includes(part)) {
-          this.cut(part.to + 1)
-          this.onLost(part.to, `${part.name}: ${asErrno(error).message}`)
-        }
         finished()
-        if (!this.isClosed) done?.()
+        if (!this.isClosed) done(error)
       }
       try {
         operation(end)

@@ -1,7 +1,16 @@
 import { createHash, type Hash } from 'node:crypto'
 import type { Birth } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asBuffer, asErrno, type Disk, type DiskFile, noSpaceError, removeIfThere, writeAll } from '../disk/disk.js'
+import {
+  asBuffer,
+  asErrno,
+  type Disk,
+  type DiskFile,
+  noSpaceError,
+  readLaterOrAgain,
+  removeIfThere,
+  writeAll,
+} from '../disk/disk.js'
 import { FrameBuffer } from '../file/checksummed-frame.js'
 import type { FileOperationQueue } from '../file/next-page.js'
 import { BLOCK_BYTES } from '../file/page.js'
@@ -99,7 +108,7 @@ export class FileSnapshots implements SnapshotStore {
 
   receivedOf({ number, digest, bytes }: Omit<SnapshotInfo, 'agreed'>): number {
     const path = this.path({ kind: 'receiving', number, digest })
-    return Math.min(receivedBytes(sizeOf(this.options.disk, path)), bytes)
+    return Math.min(resumableBytes(this.options.disk, path), bytes)
   }
 
   read(number: number, offset: number, maxBytes: number, done: PieceRead): void {
@@ -134,7 +143,7 @@ export class FileSnapshots implements SnapshotStore {
       }
       // Look up the path only when the read starts, since the file is renamed once a majority has agreed on the
       // snapshot.
-      disk.readLater(this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
+      readLaterOrAgain(disk, this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
     })
   }
 
@@ -166,8 +175,9 @@ export class FileSnapshots implements SnapshotStore {
     })
   }
 
-  remove(number: number): void {
+  remove(number: number, unreadable?: Error | null): void {
     this.list.delete(number)
+    if (unreadable?.cause) return
     for (const kind of ['saved', 'agreed'] as const) this.removeFile({ kind, number })
   }
 
@@ -329,7 +339,7 @@ class FileWriter implements SnapshotWriter {
   constructor(options: WritingOptions, promised: Omit<SnapshotInfo, 'agreed'> | null) {
     this.options = options
     this.promised = promised
-    this.offset = promised === null ? 0 : Math.min(receivedBytes(sizeOf(options.disk, options.path)), promised.bytes)
+    this.offset = promised === null ? 0 : Math.min(resumableBytes(options.disk, options.path), promised.bytes)
     this.writtenTo = this.offset
   }
 
@@ -434,7 +444,7 @@ class FileWriter implements SnapshotWriter {
 
   private checkHeader(end: Done): void {
     const { disk, path } = this.options
-    disk.readLater(path, 0, BLOCK_BYTES, (error, bytes) => {
+    readLaterOrAgain(disk, path, 0, BLOCK_BYTES, (error, bytes) => {
       const isDamaged = error === null && readSnapshotHeader(asBuffer(bytes)) === null
       end(isDamaged ? new Error(`${path} was written, and its header is damaged when it is read back`) : error)
     })
@@ -450,7 +460,7 @@ class FileWriter implements SnapshotWriter {
       const isRight = offset + PIECE_BYTES < info.bytes || digestOf(hash) === info.digest
       end(isRight ? null : new Error(`${path} was read back, and has another digest than ${info.digest}`))
     }
-    disk.readLater(path, frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
+    readLaterOrAgain(disk, path, frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
   }
 
   private step(act: (file: DiskFile, end: Done) => void, done: Done): void {
@@ -486,9 +496,10 @@ class FileWriter implements SnapshotWriter {
 
 const digestOf = (hash: Hash): string => hash.digest('hex').slice(0, 32)
 
-function sizeOf(disk: Disk, path: string): number {
+/** Returns where a transfer into `path` resumes. A file with hard links is begun anew, to leave its other names alone. */
+function resumableBytes(disk: Disk, path: string): number {
   try {
-    return disk.size(path)
+    return disk.isShared?.(path) ? 0 : receivedBytes(disk.size(path))
   } catch {
     return 0
   }

@@ -144,12 +144,13 @@ export function readWhole(disk: Disk, path: string, length: number): Uint8Array 
   return bytes
 }
 
-/** Returns whether every frame of a snapshot is intact. Yields after each frame. */
-export function* isIntact(disk: Disk, path: string, { bytes }: SnapshotInfo): Generator<void, boolean> {
+/** Returns whether every frame of a snapshot is intact; null if the disk cannot read one. Yields after each frame. */
+export function* isIntact(disk: Disk, path: string, { bytes }: SnapshotInfo): Generator<void, boolean | null> {
   const buffer = frameBuffer()
   for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
     const frame = readOrNull(disk, path, frameOffset(offset), STEP_BYTES, buffer)
-    if (frame === null || readPiece(frame, offset, bytes) === null) return false
+    if (frame === null) return null
+    if (readPiece(frame, offset, bytes) === null) return false
     yield
   }
   return true

@@ -43,7 +43,12 @@ export interface SnapshotStore {
    * @param done called when the attempt has ended, whatever its result
    */
   agree(number: number, done?: () => void): void
-  remove(number: number): void
+  /**
+   * Takes a snapshot out of `all`, and deletes its file.
+   * @param unreadable the error of the read that made the caller give it up. If the disk failed that read, the file may
+   * be intact, and stays for the next start
+   */
+  remove(number: number, unreadable?: Error | null): void
   /**
    * Pins a snapshot and all decrees after it, while another priest needs them. Returns the function that releases the
    * hold.

@@ -55,7 +55,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
       { event: 'snapshot unreadable', number, why },
       `cannot read the snapshot of the law as of decree ${number}, and uses an older one: ${why}`,
     )
-    snapshots.remove(number)
+    snapshots.remove(number, unreadable)
     restoreLaw(options, done)
   }
   const readOn = (at: number): void => {

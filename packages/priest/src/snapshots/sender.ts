@@ -121,7 +121,7 @@ export class SnapshotSender {
       }
       // After a temporary error, such as too many open files, keep the snapshot; the peer will ask again.
       if (error === null || isTemporaryError(error.cause)) return
-      ledger.snapshots.remove(number)
+      ledger.snapshots.remove(number, error)
       sendHeld(to)
     })
   }

@@ -185,13 +185,15 @@ export class ChangeHistory {
       this.unreadable = Math.max(this.unreadable, after + 1)
       return 'damaged' as const
     }
-    const misfit = () => {
-      this.faults.unreadable(new Error(`the notes after decree ${after} do not fit their decrees`))
+    const reported = (error: Error) => {
+      this.faults.unreadable(error)
       return damaged()
     }
+    const misfit = () => reported(new Error(`the notes after decree ${after} do not fit their decrees`))
     const withNotes = (decrees: readonly Decree[]) =>
-      ledger.notes.read(after, decrees.length, (notes) => {
-        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? misfit())
+      ledger.notes.read(after, decrees.length, (notes, error) => {
+        if (error !== undefined) done(isTemporaryError(error) ? 'later' : reported(error))
+        else if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? misfit())
         else done(after + 1 < this.from ? 'cut' : 'later')
       })
     if (after + 1 < this.from) return done('cut')

@@ -1,0 +1,104 @@
+import fs from 'node:fs'
+import os from 'node:os'
+import { type Ledger, NodeDisk, readLedger } from '../../src/index.js'
+import { digestOf, FOLDER, lawAt, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.js'
+
+/** Somebody else deletes, replaces or links the files of a ledger. */
+
+/** Writes a promise. @returns 'synced', or the code of the failure */
+const outcomeOf = (ledger: Ledger, round: number): Promise<string | undefined> =>
+  new Promise((done) => {
+    ledger.onSynced = () => done('synced')
+    ledger.onFailed = ({ code }) => done(code)
+    ledger.append([promised(round)])
+    ledger.flush()
+  })
+
+describe('on a real disk', () => {
+  let root = ''
+  beforeEach(() => {
+    root = fs.mkdtempSync(`${os.tmpdir()}/paxon-folder-`)
+  })
+  afterEach(() => fs.rmSync(root, { recursive: true }))
+
+  async function opened(): Promise<Ledger> {
+    const result = await openOn(new NodeDisk(), `${root}/alpha`)
+    if (!result.ok) throw result.error
+    expect(await outcomeOf(result.ledger, 1)).toBe('synced')
+    return result.ledger
+  }
+  const closed = (ledger: Ledger) => new Promise<void>((done) => ledger.close(done))
+
+  test.each<[string, (folder: string) => void]>([
+    ['deleted', (folder) => fs.rmSync(folder, { recursive: true })],
+    ['moved', (folder) => fs.renameSync(folder, `${folder}.old`)],
+    [
+      'replaced by its copy',
+      (folder) => {
+        fs.renameSync(folder, `${folder}.old`)
+        fs.cpSync(`${folder}.old`, folder, { recursive: true })
+      },
+    ],
+  ])('a ledger whose folder is %s reports no further sync', async (_, change) => {
+    const ledger = await opened()
+    change(`${root}/alpha`)
+    expect(await outcomeOf(ledger, 2)).toBe('ENOENT')
+    await closed(ledger)
+  })
+
+  test('a start leaves the bytes under a hard link as they are', async () => {
+    await closed(await opened())
+    const page = `${root}/alpha/ledger/00000001.page`
+    fs.linkSync(page, `${root}/link`)
+    const before = fs.readFileSync(page)
+    await closed(await opened())
+    expect([fs.readFileSync(`${root}/link`).equals(before), fs.readFileSync(page).equals(before)]).toEqual([
+      true,
+      false,
+    ])
+  })
+})
+
+test('a ledger whose folder was replaced begins no page there, and deletes nothing', () => {
+  const machine = new Machine()
+  const ledger = machine.open()
+  const copy = machine.disk.copyOf(FOLDER)
+  machine.disk.putBack(FOLDER, copy)
+  expect(() => machine.write(ledger, voted(1, 1, 'x'.repeat(40_000)))).toThrow('never synced')
+  expect([...machine.disk.copyOf(FOLDER).keys()]).toEqual([...copy.keys()])
+})
+
+test.each<[string, (machine: Machine, ledger: Ledger) => void]>([
+  [
+    'a start',
+    (machine) => {
+      machine.kill()
+      machine.open()
+    },
+  ],
+  ['a new page', (machine, ledger) => machine.write(ledger, voted(1, 2, 'x'.repeat(40_000)))],
+])('%s marks the page before it, but not in a copy with hard links', (_, goOn) => {
+  const machine = new Machine()
+  const ledger = machine.open()
+  machine.write(ledger, voted(1, 1, 'a'), passedTo(1))
+  machine.disk.link(FOLDER, 'copy')
+  goOn(machine, ledger)
+  machine.crash()
+  expect(readLedger(machine.disk, 'copy')).toMatchObject({ doubt: null, durableState: { passedTo: 1 } })
+  expect(readLedger(machine.disk, FOLDER)).toMatchObject({ findings: [] })
+  machine.disk.wipe(`${PAGES}/00000002.page`)
+  expect(readLedger(machine.disk, FOLDER)).toMatchObject({ endsEarly: true })
+})
+
+test('a transfer does not resume in a file that has hard links', () => {
+  const machine = new Machine()
+  const { snapshots } = machine.open()
+  const bytes = lawAt(5, 900_000)
+  const info = { number: 5, digest: digestOf(bytes), bytes: bytes.length }
+  const writer = snapshots.receive(info)
+  writer.write(bytes.subarray(0, 800_000), () => writer.abandon())
+  machine.queue.run()
+  expect(snapshots.receivedOf(info)).toBeGreaterThan(0)
+  machine.disk.link(FOLDER, 'copy')
+  expect([snapshots.receivedOf(info), snapshots.receive(info).offset]).toEqual([0, 0])
+})
