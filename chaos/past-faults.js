@@ -517,15 +517,15 @@ export const PAST_FAULTS = [
     name: 'hung-up-run',
     fix: '7489dab2',
     harm: 'loses data',
-    edit: ['packages/parliament/src/signals.ts', '() => hangups++', '() => {}'],
-    test: ['packages/parliament/test/processes/for-scripts.test.ts', 'the closing terminal has killed'],
+    edit: ['packages/parliament/src/signals.ts', 'hasTerminal() && !outlivesTerminal', 'hasTerminal()'],
+    test: ['packages/parliament/test/processes/for-scripts.test.ts', 'neither cuts a run of watch short'],
   },
   // `watch` saw its command end before it saw the signal that both had got, and saved its cursor.
   {
     name: 'exit-before-signal',
     fix: '40078906',
     harm: 'loses data',
-    edit: ['packages/parliament/src/commands/watch.ts', 'await waitForSameSignal(exit)', 'void waitForSameSignal'],
+    edit: ['packages/parliament/src/commands/watch.ts', 'exit !== 0 && repeats', 'false'],
     test: ['packages/parliament/test/processes/for-scripts.test.ts', 'just after the command has ended'],
   },
   // A quiet HTTP stream wrote a wrong event after its priest had found the fault, and never withdrew it.

@@ -100,4 +100,5 @@ export const WATCHES = [
     ],
     test: ['packages/citizen/test/lasting/consume-batches.heavy.test.ts', 'stored during onGap outlasts that run'],
   },
+  pastFault('exit-before-signal'),
 ]

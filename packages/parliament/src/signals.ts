@@ -1,7 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { constants } from 'node:os'
 import { basename } from 'node:path'
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import { isatty } from 'node:tty'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -27,7 +26,7 @@ export function dieOfSignal(signal: NodeJS.Signals): void {
 }
 
 /** Whether the terminal in which this process was started is still open. */
-export function hasTerminal(): boolean {
+function hasTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'))
     return true
@@ -54,12 +53,11 @@ export function outliveTerminal(): void {
   const usesTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
   // On macOS nohup leaves stdin attached, so also check `$_`, which most shells set to the program's name.
   outlivesTerminal = hasTerminal() && (!usesTerminal || basename(process.env._ ?? '') === 'nohup')
-  if (outlivesTerminal) process.on('SIGHUP', leaveUnlessTerminalCloses).on('SIGHUP', () => hangups++)
+  if (outlivesTerminal) process.on('SIGHUP', leaveUnlessTerminalCloses)
 }
 
-let hangups = 0
-/** Returns how many SIGHUPs this process has survived. Its children do not inherit that protection from Node. */
-export const hangupsSurvived = (): number => hangups
+/** Whether a child may use this process's terminal. Under `nohup` it may not, since a hangup would end the child. */
+export const sharesTerminal = (): boolean => hasTerminal() && !outlivesTerminal
 
 /** Whether a signal has told the running command to end. */
 let isEnding = false
@@ -101,23 +99,6 @@ export function leaveWithNpm(): void {
  * again. A shell does the same with SIGHUP.
  */
 export const REPEAT_MS = 500
-
-/**
- * How late our own signal may be if a child has caught it, and has then failed or succeeded. These times are short,
- * since every such exit of a child costs them.
- */
-const CAUGHT_MS = { failure: 25, success: 1 } as const
-
-/**
- * Waits briefly after a child has ended. A terminal or a service manager may have signalled both the child and this
- * process, and the child's exit can be handled first. The wait is longer if the exit code names such a signal.
- */
-export async function waitForSameSignal(exit: number): Promise<void> {
-  const namesSignal = SIGNALS.some((signal) => exit === 128 + constants.signals[signal])
-  await sleep(namesSignal ? REPEAT_MS : exit === 0 ? CAUGHT_MS.success : CAUGHT_MS.failure)
-  // Node runs timers before signal handlers, so a signal that came during a pause of this process is handled only now.
-  await nextTurn()
-}
 
 /**
  * Calls `act` for each signal, with the count so far and its name. Duplicates within `REPEAT_MS` are ignored.

@@ -1,16 +1,4 @@
-import { helperFlags, onSignals, REPEAT_MS, waitForSameSignal } from '../src/signals.js'
-
-/** The start and end of each wait. Jest's fake timers do not replace `node:timers/promises`. */
-const waits: string[] = []
-jest.mock('node:timers/promises', () => {
-  const { setImmediate: nextTurn } = jest.requireActual('node:timers/promises')
-  const wait = async (what: number | 'turn') => {
-    waits.push(`start ${what}`)
-    await nextTurn()
-    waits.push(`end ${what}`)
-  }
-  return { setTimeout: wait, setImmediate: () => wait('turn') }
-})
+import { helperFlags, onSignals, REPEAT_MS } from '../src/signals.js'
 
 const listeners = () => process.listenerCount('SIGINT') + process.listenerCount('SIGTERM')
 
@@ -51,20 +39,6 @@ test('the same order again is an echo for a moment, and then another one', () =>
     jest.runAllTimers()
     jest.useRealTimers()
   }
-})
-
-// The final turn of the event loop handles a signal that came while the process was paused.
-test.each([
-  [0, 1],
-  [1, 25],
-  [137, 25],
-  [129, 500],
-  [130, 500],
-  [143, 500],
-])('after exit code %d, the same signal gets %d ms and then a turn of the event loop', async (exit, ms) => {
-  waits.length = 0
-  await waitForSameSignal(exit)
-  expect(waits).toEqual([`start ${ms}`, `end ${ms}`, 'start turn', 'end turn'])
 })
 
 test('without nohup, a helper process ends with the terminal', () => {

@@ -1,8 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { WatchEvent } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
 import { command } from '../define-command.js'
-import { EXIT, endDespiteReader, printLines, shown } from '../output/print-and-exit-codes.js'
+import { EXIT, endDespiteReader, printLines, printNote, shown } from '../output/print-and-exit-codes.js'
 import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'
 import { CursorFile } from '../running/cursor-file.js'
@@ -10,7 +11,7 @@ import { KnownKeys } from '../running/known-keys.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { decreeOrCursor, keyArgument, path } from '../settings/value-parsers.js'
-import { hangupsSurvived, hasTerminal, waitForSameSignal } from '../signals.js'
+import { sharesTerminal } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
@@ -23,9 +24,13 @@ const settings = {
       defaultText: 'begin with the current state',
     },
   ),
-  'cursor-file': value<string | null>('keep the place in this file, and go on from there at the next start', path, {
-    default: null,
-  }),
+  'cursor-file': value<string | null>(
+    'keep the place in this file, and go on from there at the next start. A failed command is then repeated',
+    path,
+    {
+      default: null,
+    },
+  ),
   coalesce: flag('run the command once for all changes that have waited for it'),
   'if-changed': flag('do not run the command for a write of the value that a key has already'),
 } satisfies Settings
@@ -52,9 +57,14 @@ export const watch = command({
     const after = file?.cursor ?? values.after ?? undefined
     await asCitizen(values, async (citizen, signal, onServed) => {
       const all = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
-      const events = keepingPlace(values.coalesce && program.length > 0 ? coalesced(all) : all, after, file, signal)
+      const runs: Runs = { failures: 0 }
+      const isOwed = () => runs.failures > 0
+      const isCoalesced = values.coalesce && program.length > 0
+      const isUnhandled = () => signal.aborted || isOwed()
+      const events = keepingPlace(isCoalesced ? coalesced(all, isOwed) : all, after, file, isUnhandled)
       const known = new KnownKeys({ comparesValues: values['if-changed'] })
-      if (program.length > 0) return await runForEach(events, known, program, signal, onServed)
+      const job = { program, known, runs, isCoalesced, repeats: file !== null }
+      if (program.length > 0) return await runForEach(events, job, signal, onServed)
       signal.addEventListener('abort', () => endDespiteReader(EXIT.DONE))
       for await (const event of events) {
         onServed()
@@ -68,12 +78,13 @@ export const watch = command({
 /**
  * Passes `events` through, saving each one's cursor once the consumer asks for the next. Notes on stderr when the
  * history does not reach back to the cursor and the full state is sent instead.
+ * @param isUnhandled whether the consumer was interrupted, or its command has failed
  */
 async function* keepingPlace(
   events: AsyncIterable<WatchEvent>,
   after: number | string | undefined,
   file: CursorFile | null,
-  signal: AbortSignal,
+  isUnhandled: () => boolean,
 ): AsyncIterable<WatchEvent> {
   let place = after
   for await (const event of events) {
@@ -82,9 +93,7 @@ async function* keepingPlace(
         `parliament: the changes after ${shown(String(place))} are not in the history, so the state as of decree ${event.decree} comes instead\n`,
       )
     yield event
-    // Do not advance the cursor if the command was interrupted, or if more chunks of a full state follow. The event is
-    // then not completely handled.
-    if (signal.aborted || (event.kind === 'state' && event.more)) continue
+    if (isUnhandled() || (event.kind === 'state' && event.more)) continue
     place = event.cursor
     file?.store(place)
   }
@@ -105,20 +114,37 @@ function* linesOf(event: WatchEvent, key: string): Iterable<string> {
 /** If this process is killed, the time that its child command gets between SIGTERM and SIGKILL. */
 const GRACE_MS = 5_000
 
+/** The pause before a failed run is repeated. It doubles with each failure. */
+const PAUSE_S = { first: 1, longest: 30 } as const
+
+interface Runs {
+  /** How many runs in a row have failed and must be repeated. The cursor moves only while this is 0. */
+  failures: number
+}
+
+interface Job {
+  readonly program: readonly string[]
+  readonly known: KnownKeys
+  readonly runs: Runs
+  /** Whether a failed run is repeated until it succeeds. */
+  readonly repeats: boolean
+  /** Whether the event of a failed run comes again, merged with later changes, which may correct a bad value. */
+  readonly isCoalesced: boolean
+}
+
 /**
  * Runs the command for each event in turn, with the event as JSON on stdin. The chunks of a large state are merged into
  * one event, since a command cannot act on a part.
  */
 async function runForEach(
   events: AsyncIterable<WatchEvent>,
-  known: KnownKeys,
-  program: readonly string[],
+  { program, known, runs, repeats, isCoalesced }: Job,
   signal: AbortSignal,
   onServed: () => void,
 ): Promise<void> {
   // Run the command in our terminal session, so that sudo and ssh can prompt. That makes it harder to kill reliably,
   // which matters for `lock` but not here.
-  const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
+  const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: sharesTerminal() })
   signal.addEventListener('abort', () => runner.signal('SIGTERM'))
   let input: Buffer[] = []
   try {
@@ -131,25 +157,36 @@ async function runForEach(
         if (event.first) input = []
         addState(input, event)
       }
-      if (!known.isNews(event)) continue
-      // Under `nohup`, a closing terminal interrupts the command but not us. Repeat that run, or its event is lost.
-      for (let hangups = -1; hangups < hangupsSurvived() && !signal.aborted; ) {
-        hangups = hangupsSurvived()
+      if (!known.isNews(event) && runs.failures === 0) continue
+      do {
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
-        if (signal.aborted) break
-        if (exit !== 0)
-          process.stderr.write(
-            `parliament: ${shown(program[0] ?? '')} ended with exit code ${exit} for decree ${event.decree}\n`,
-          )
-        await waitForSameSignal(exit)
-        if (exit === 0) break
-      }
+        if (signal.aborted) return
+        runs.failures = exit !== 0 && repeats ? runs.failures + 1 : 0
+        if (exit !== 0) await reportFailure(program, exit, event.decree, runs, signal)
+      } while (runs.failures > 0 && !isCoalesced && !signal.aborted)
       input = []
     }
   } finally {
     await runner.close()
   }
 }
+
+/** Says that a run has failed, and pauses if it is to be repeated. */
+async function reportFailure(
+  [file = '']: readonly string[],
+  exit: number,
+  decree: number,
+  { failures }: Runs,
+  signal: AbortSignal,
+): Promise<void> {
+  const failure = `${shown(file)} ended with exit code ${exit} for decree ${decree}`
+  if (failures === 0) return printNote(failure)
+  const seconds = Math.min(PAUSE_S.first * 2 ** (failures - 1), PAUSE_S.longest)
+  printNote(`${failure}, so the cursor stays, and the run is repeated in ${seconds} s`)
+  await sleep(1_000 * seconds, undefined, { signal }).catch(() => {})
+}
+
+const PART_ENTRIES = 64
 
 /**
  * Appends a chunk to the JSON of a whole state. The JSON is kept in parts, since it may exceed the maximum string
@@ -161,6 +198,9 @@ function addState(
 ): void {
   if (first)
     parts.push(Buffer.from(`{"kind":"state","decree":${decree},${unconfirmed ? '"unconfirmed":true,' : ''}"entries":[`))
-  if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + jsonLine(entries).slice(1, -1)))
+  for (let at = 0; at < entries.length; at += PART_ENTRIES) {
+    const json = jsonLine(entries.slice(at, at + PART_ENTRIES)).slice(1, -1)
+    parts.push(Buffer.from((parts.length > 1 ? ',' : '') + json))
+  }
   if (!more) parts.push(Buffer.from(`],"first":true,"more":false,"cursor":"${cursor}"}\n`))
 }

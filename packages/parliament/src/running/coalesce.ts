@@ -1,14 +1,12 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Entry, KeyChange, WatchEvent } from '@paxon/citizen'
 
-/** Entries per chunk of a merged state, which as a whole may exceed the maximum string length. */
-const PIECE_ENTRIES = 64
-
 /**
  * Merges the watch events that arrive while the consumer is busy. Changes merge into one event with each key's last
  * change. If a full state of the watched keys arrives, later changes are applied to that state.
+ * @param isOwed whether the consumer has failed to handle the last event, which then comes again with later changes
  */
-export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): AsyncGenerator<WatchEvent, undefined> {
+export async function* coalesced(events: AsyncIterator<WatchEvent>, isOwed: () => boolean): AsyncGenerator<WatchEvent> {
   let joined = new Joined()
   let isOver = false
   let wake = () => {}
@@ -31,7 +29,8 @@ export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): 
       const due = joined
       if (due.isWhole) {
         joined = new Joined()
-        yield* due.events()
+        yield due.event
+        if (isOwed()) joined = due.followedBy(joined)
       } else
         await new Promise<void>((resolve) => {
           wake = resolve
@@ -46,7 +45,7 @@ class Joined {
   /** Whether there is an event to emit, with no chunk of a state missing. */
   isWhole = false
   private isState = false
-  private isUnconfirmed = false
+  private doubt: { readonly unconfirmed?: true } = {}
   private decree = 0
   private cursor = ''
   private readonly last = new Map<string, KeyChange>()
@@ -61,7 +60,7 @@ class Joined {
     if (event.kind === 'seen') return
     if (event.kind === 'state' && event.first) {
       this.isState = true
-      this.isUnconfirmed = event.unconfirmed === true
+      this.doubt = event.unconfirmed ? { unconfirmed: true } : {}
       this.last.clear()
     }
     for (const change of event.kind === 'state' ? event.entries : event.changes) {
@@ -75,24 +74,19 @@ class Joined {
     return !this.isState && this.last.size === 0
   }
 
-  *events(): Iterable<WatchEvent> {
+  followedBy(later: Joined): Joined {
+    if (later.isState) return later
+    if (later.isWhole) this.add(later.event)
+    return this
+  }
+
+  get event(): WatchEvent {
     const { decree, cursor } = this
-    if (this.isQuiet) return yield { kind: 'seen', decree, cursor }
+    if (this.isQuiet) return { kind: 'seen', decree, cursor }
     const changes = [...this.last.values()]
-    if (!this.isState) return yield { kind: 'change', decree, cursor, changes }
+    if (!this.isState) return { kind: 'change', decree, cursor, changes }
     const entries = inOrderOfBytes(changes.filter((change): change is Entry => change.value !== null))
-    for (let at = 0; at === 0 || at < entries.length; at += PIECE_ENTRIES) {
-      const end = at + PIECE_ENTRIES
-      yield {
-        kind: 'state',
-        decree,
-        cursor,
-        entries: entries.slice(at, end),
-        first: at === 0,
-        more: end < entries.length,
-        ...(this.isUnconfirmed && { unconfirmed: true }),
-      }
-    }
+    return { kind: 'state', decree, cursor, entries, first: true, more: false, ...this.doubt }
   }
 }
 

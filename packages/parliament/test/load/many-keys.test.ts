@@ -82,7 +82,7 @@ describe('coalesced events', () => {
 
   test('have the last change of each key, once', async () => {
     const { island, citizen } = await setUp()
-    const events = coalesced(citizen.watch({ prefix: 'c/' }))
+    const events = coalesced(citizen.watch({ prefix: 'c/' }), () => false)
     expect(await next(island, events)).toMatchObject({ kind: 'state', entries: [], first: true, more: false })
     const decree = await write(island, citizen, ['c/a', '1'], ['c/b', '1'], ['c/b', null], ['c/a', '2'])
     const changes = [
@@ -112,16 +112,11 @@ describe('coalesced events', () => {
       }
       await new Promise(() => {})
     }
-    const events = coalesced(arriving())
-    const pieces = [(await events.next()).value, (await events.next()).value]
-    expect(pieces).toMatchObject([
-      { kind: 'state', decree: 3, first: true, more: true },
-      { kind: 'state', decree: 3, first: false, more: false },
-    ])
-    expect(pieces.flatMap((piece) => (piece?.kind === 'state' ? piece.entries.map(({ key }) => key) : []))).toEqual([
-      ...many.map(({ key }) => key).sort(),
-      '\uFF21',
-      '😀',
-    ])
+    const events = coalesced(arriving(), () => false)
+    const keysInOrder = [...many.map(({ key }) => key).sort(), '\uFF21', '😀']
+    expect((await events.next()).value).toMatchObject({
+      ...{ kind: 'state', decree: 3, first: true, more: false },
+      entries: keysInOrder.map((key) => ({ key })),
+    })
   })
 })

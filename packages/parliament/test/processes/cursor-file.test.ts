@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -59,4 +59,53 @@ test('it says when a cursor has led to a state, and leaves a file with other con
   expect(watching.stderr).toContain(cursor)
   writeFileSync(file, 'precious')
   expect([await watch().end(), readFileSync(file, 'utf8')]).toEqual([2, 'precious'])
+})
+
+/** Prints its event, and fails for the value `bad` while the file `broken` exists. */
+const broken = join(cluster.folder, 'broken')
+const PICKY = ['--', 'sh', '-c', `e=$(cat); echo "$e"; case $e in *bad*) [ ! -e '${broken}' ];; esac`]
+
+async function failingWatch(...flags: string[]) {
+  const citizen = cluster.citizen()
+  await citizen.put('a', 'good')
+  for (const path of [file, broken]) writeFileSync(path, '')
+  const watching = watch(...flags, ...PICKY)
+  await watching.line('good')
+  await eventually('a cursor', () => readFileSync(file, 'utf8').trim() || null)
+  const { decree: bad } = await citizen.put('a', 'bad')
+  const paused = (seconds: number) => eventually('a pause', () => watching.stderr.includes(`in ${seconds} s`) || null)
+  await paused(1)
+  return { citizen, watching, bad, paused }
+}
+
+test('a failed run is repeated with growing pauses, also after a restart, before the next change runs', async () => {
+  const { citizen, watching, bad, paused } = await failingWatch()
+  const { decree: next } = await citizen.put('a', 'next')
+  await paused(2)
+  await watching.stop()
+  expect(watching.said).toMatchObject([{ kind: 'state' }, { decree: bad }, { decree: bad }])
+  const again = watch(...PICKY)
+  await eventually('a failure', () => again.stderr || null)
+  rmSync(broken)
+  await stored(next)
+  await again.stop()
+  expect(again.said).toMatchObject([{ decree: bad }, { decree: bad }, { decree: next }])
+})
+
+test('with --coalesce, a later value replaces the one that fails', async () => {
+  const { citizen, watching } = await failingWatch('--coalesce')
+  await stored((await citizen.put('a', 'mended')).decree)
+  await watching.stop()
+  expect(watching.said.at(-1)).toMatchObject({ changes: [{ key: 'a', value: 'mended' }] })
+})
+
+test('with --coalesce and --if-changed, the repeat has the failed change and those of other keys', async () => {
+  const { citizen, watching, paused } = await failingWatch('--coalesce', '--if-changed', '--prefix')
+  await paused(2)
+  const { decree } = await citizen.put('a2', 'other')
+  await watching.line('other')
+  rmSync(broken)
+  await stored(decree)
+  await watching.stop()
+  expect(watching.said.at(-1)).toMatchObject({ changes: [{ value: 'bad' }, { value: 'other' }] })
 })

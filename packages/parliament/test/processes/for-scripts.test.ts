@@ -211,49 +211,22 @@ async function hangUpOn(job: string): Promise<string> {
   }
 }
 
-test('watch under nohup repeats a run that the closing terminal has killed, before its cursor moves', async () => {
-  const job = 'grep -q began log || { echo "$PPID began"; exec sleep 60; }; grep -q entries && echo done'
-  expect(await hangUpOn(job)).toContain('done')
-})
-
-test('watch under nohup does not repeat a run that outlasts the closing terminal and succeeds', async () => {
-  const job = 'trap "" HUP; echo "$PPID began"; while true 2>/dev/null </dev/tty; do sleep 0.05; done; sleep 0.2'
-  expect((await hangUpOn(job)).match(/began/g)).toHaveLength(1)
-})
-
-test('watch does not begin to repeat a run once it has been told to end', async () => {
-  // The SIGHUP makes `watch` repeat the run, since it has a terminal but does not use it, as under nohup.
-  writeFileSync(terminal.path('hup'), 'echo ran; kill -HUP $PPID; (sleep 0.1; kill -TERM $PPID) & exit 129')
-  const line = `"$NODE" "$PROGRAM" watch k ${at.join(' ')} -- sh hup </dev/null >runs 2>&1`
-  await terminal.start([], { shell: `export NODE="$0" PROGRAM="$1"; exec script -qc '${line}' /dev/null` }).ended
-  expect(readFileSync(terminal.path('runs'), 'utf8').match(/^ran$/gm)).toHaveLength(1)
+test('under nohup, a closing terminal neither cuts a run of watch short nor repeats it', async () => {
+  // The job goes on until its parent has lost the terminal, which is the seventh field of its stat.
+  const waits = `until [ "$(cut -d' ' -f7 /proc/$PPID/stat)" = 0 ]; do sleep 0.05; done; sleep 0.2`
+  const job = `trap 'exit 0' HUP; echo "$PPID began"; ${waits}; echo done`
+  expect((await hangUpOn(job)).match(/began|done/g)).toEqual(['began', 'done'])
 })
 
 // A terminal signals the command and `watch` alike, and `watch` may see the command end before its own signal.
 test.each([
   ['INT', 130],
   ['TERM', 143],
-  ['TERM', 129],
+  ['INT', 1],
 ])('watch keeps its cursor if SIG%s reaches it just after the command has ended with %d', async (name, code) => {
   const job = `(sleep 0.1; kill -${name} $PPID) & exit ${code}`
   writeFileSync(terminal.path(name), '')
   const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', name, '--', 'sh', '-c', job])
   expect(readFileSync(terminal.path(name), 'utf8').trim()).toBe('')
   expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining(`exit code ${code}`) })
-})
-
-test('watch keeps its cursor if its signal is handled in the turn after the command has ended with 0', async () => {
-  const lateSignal = `
-    const { ChildProcess } = require('node:child_process')
-    const { emit } = ChildProcess.prototype
-    ChildProcess.prototype.emit = function (event, ...rest) {
-      if (event === 'exit' && this.spawnfile === 'true') setImmediate(() => process.kill(process.pid, 'SIGTERM'))
-      return emit.call(this, event, ...rest)
-    }`
-  writeFileSync(terminal.path('late-signal.cjs'), lateSignal)
-  writeFileSync(terminal.path('zero'), '')
-  const env = { NODE_OPTIONS: `--require ${terminal.path('late-signal.cjs')}` }
-  const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', 'zero', '--', 'true'], { env })
-  expect(readFileSync(terminal.path('zero'), 'utf8').trim()).toBe('')
-  expect(ended).toMatchObject({ code: 0, stderr: '' })
 })
