@@ -8,3 +8,6 @@ export const HELD_VIEW = Symbol('held view')
 
 /** Marks a watch that a priest relays to an HTTP caller, and the citizen through which it relays their calls. */
 export const RELAYED = Symbol('relayed')
+
+/** Makes `past` read each key as of a decree of its own. Its value is an `EachBefore`. */
+export const EACH_BEFORE = Symbol('each before')

@@ -16,6 +16,12 @@ beforeAll(async () => {
 })
 afterAll(() => parliament.stop())
 
+// Plans are made as for level 9, so that a few hundred keys take several decrees.
+const { status } = Citizen.prototype
+Citizen.prototype.status = async function (options) {
+  return { ...(await status.call(this, options)), level: 9 }
+}
+
 const COMMANDS = {
   import: (prefix: string) => `import names.json --prefix ${prefix}`,
   'import without a prefix': () => 'import keys.json',

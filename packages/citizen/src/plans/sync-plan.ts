@@ -1,6 +1,7 @@
 import type { Citizen } from '../citizen.js'
 import {
   isExpiring,
+  levelOf,
   type Plan,
   type PlannedChange,
   type PlanOptions,
@@ -15,6 +16,11 @@ import {
  */
 export const EQUAL_KEYS_READ_MAX = 10_000
 
+interface SyncOptions extends PlanOptions {
+  /** The keys whose entries were taken out of the input because they expire. They are not deleted. */
+  readonly skipped?: Iterable<string>
+}
+
 /**
  * Plans the changes that make the permanent keys under `prefix` equal to `input`. Skips consumer cursors and `runOnce`
  * records, both in the store and in the input.
@@ -24,9 +30,10 @@ export async function planSync(
   citizen: Pick<Citizen, 'get' | 'page' | 'status'>,
   prefix: string,
   input: ReadonlyMap<string, string>,
-  { signal }: PlanOptions = {},
+  { signal, skipped = [] }: SyncOptions = {},
 ): Promise<Plan> {
   const leftOut = new Map<string, Plan['leftOut'][number]['why']>()
+  for (const key of skipped) if (!input.has(key)) leftOut.set(key, 'expiringInInput')
   for (const [key, value] of input) {
     const kind = progressKind(key, value)
     if (kind !== null) leftOut.set(key, kind)
@@ -56,5 +63,6 @@ export async function planSync(
     else if (before !== after) changes.push({ key, version, before, after })
     else if (before !== null) unchanged.push({ key, version })
   }
-  return { changes, unchanged, leftOut: Array.from(leftOut, ([key, why]) => ({ key, why })) }
+  const level = await levelOf(citizen, { signal })
+  return { changes, unchanged, level, leftOut: Array.from(leftOut, ([key, why]) => ({ key, why })) }
 }

@@ -1,13 +1,15 @@
 import { badRequest, ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
+import { EACH_BEFORE } from '../internal-options.js'
 import type { HistoryChange } from '../watches/history.js'
-import type { PastEntry } from '../watches/past.js'
+import type { EachBefore, PastEntry } from '../watches/past.js'
 import type { Watched } from '../watches/watch.js'
 import { continues } from './bursts.js'
 import { joined, type Span } from './own-writes.js'
 import {
   commonPrefix,
   isExpiring,
+  levelOf,
   type Plan,
   type PlannedChange,
   type PlanOptions,
@@ -43,11 +45,8 @@ interface UndoOptions extends PlanOptions {
 interface Touched {
   /** The first of the decrees to undo that changed the key. */
   readonly first: number
-  /**
-   * The last decree before `first` that changed the key, and that is not being undone. 0 if there is none since the
-   * start of the range to undo.
-   */
-  readonly since: number
+  /** Whether a decree that is not being undone changed the key within the range to undo, but before `first`. */
+  readonly isChangedBefore: boolean
   /** The value that the selected decrees left; null if deleted. */
   value: string | null
   /** The length of the key's last known value. */
@@ -107,7 +106,8 @@ export async function planUndo(
       keepsValue ||= before !== null
     }
   }
-  return { changes, unchanged, leftOut, ends, hasGap, lost, keepsValue: keepsValue || lost.length > 0 }
+  const level = await levelOf(citizen, options)
+  return { changes, unchanged, leftOut, level, ends, hasGap, lost, keepsValue: keepsValue || lost.length > 0 }
 }
 
 /**
@@ -133,7 +133,7 @@ async function touchedBy(
   const touched = new Map<string, Touched>()
   /** Consumer cursors and `runOnce` records that the decrees to undo have written. These writes are not undone. */
   const moved = new Map<string, ProgressKind>()
-  const lastByOthers = new Map<string, number>()
+  const byOthers = new Set<string>()
   let ends: UndoPlan['ends'] = null
   let hasGap = false
   let at = 0
@@ -153,11 +153,11 @@ async function touchedBy(
     const [own, length] = [touched.get(key), value?.length ?? 0]
     if (isGiven && kind === null) {
       ends = [ends?.[0] ?? change, change]
-      const [first, since] = [own?.first ?? decree, own?.since ?? lastByOthers.get(key) ?? 0]
+      const [first, isChangedBefore] = [own?.first ?? decree, own?.isChangedBefore ?? byOthers.has(key)]
       const isChangedLater = own?.isChangedLater ?? false
-      touched.set(key, { first, since, value, length, isChangedLater, isChangedBetween: isChangedLater })
+      touched.set(key, { first, isChangedBefore, value, length, isChangedLater, isChangedBetween: isChangedLater })
     } else if (own !== undefined) Object.assign(own, { length, isChangedLater: true })
-    else if (at < spans.length) lastByOthers.set(key, decree)
+    else if (at < spans.length) byOthers.add(key)
   }
   const [{ to: last }, to] = [await history.reach(), spans.at(-1)?.to ?? 0]
   if (to > last) throw badRequest(`Decree ${to} has not passed: the last one is ${last}.`)
@@ -176,22 +176,31 @@ async function readEarlier(
   touched: ReadonlyMap<string, Touched>,
   { signal, onRead }: UndoOptions,
 ): Promise<void> {
-  const read = async (topic: Watched, before: number) => {
-    for await (const entry of citizen.past(topic, { before, signal })) {
-      onRead?.('earlier keys')
-      const own = touched.get(entry.key)
-      if (own !== undefined && own.since < before && before <= own.first) own.earlier = entry
-    }
+  for await (const entry of citizen.past(what, { before: from, signal })) {
+    onRead?.('earlier keys')
+    const own = touched.get(entry.key)
+    if (own?.isChangedBefore === false) own.earlier = entry
   }
-  await read(what, from)
-  // Now the keys that somebody else wrote after `from`, but before a decree to undo changed them. Each round reads the
-  // state just before the earliest such change, and resolves every key that it can. That takes at most one round
-  // for each decree to undo.
-  let open = [...touched].filter(([, { since }]) => since > 0)
-  while (open[0] !== undefined) {
-    const before = open[0][1].first
-    const keys = open.filter(([, { since }]) => since < before).map(([key]) => key)
-    await read(what.key === undefined ? { prefix: commonPrefix(keys) } : what, before)
-    open = open.filter(([, { since }]) => since >= before)
+  // Each of the other keys is needed as it was just before its own decree `first`. One read covers all such decrees
+  // after the snapshot that it starts from, so there is at most one round for each snapshot.
+  let open = new Map([...touched].filter(([, { isChangedBefore }]) => isChangedBefore))
+  while (open.size > 0) {
+    let [base, before] = [0, 0]
+    for (const { first } of open.values()) before = Math.max(before, first)
+    const each: EachBefore = {
+      before: (key) => open.get(key)?.first ?? 0,
+      onBase: (decree) => {
+        base = Math.max(base, decree)
+      },
+    }
+    const topic = what.key === undefined ? { prefix: commonPrefix(open.keys()) } : what
+    const options = { before, signal, [EACH_BEFORE]: each }
+    for await (const entry of citizen.past(topic, options)) {
+      onRead?.('earlier keys')
+      const own = open.get(entry.key)
+      if (own !== undefined) own.earlier = entry
+    }
+    open = new Map([...open].filter(([, { first }]) => first <= base))
+    for (const own of open.values()) own.earlier = undefined
   }
 }

@@ -1,9 +1,9 @@
-import { attachedTransaction, type Condition, SHORT_TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { attachedTransaction, type Condition, transactionSizeMax } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { OwnWrites, Span } from './own-writes.js'
-import type { Plan, PlannedChange, PlanOptions, SeenKey } from './plan.js'
+import { type Plan, type PlannedChange, type PlanOptions, readEach, type SeenKey } from './plan.js'
 
 /** One transaction of a plan. */
 export interface PlanPart {
@@ -30,16 +30,16 @@ export interface WritePlanOptions extends PlanOptions {
 }
 
 /**
- * Divides a plan into as few transactions as every feature level allows, in this order:
+ * Divides a plan into as few transactions as its feature level allows, in this order:
  * 1. Values that shrink, to free space for the others.
  * 2. All other writes.
  * 3. Deletions, so that a renamed setting always exists under its old or its new name.
  * @throws ParliamentError TOO_LARGE
  */
-export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
+export function partsOf({ changes, unchanged, level }: Plan): PlanPart[] {
   const parts: { changes: PlannedChange[]; checks: SeenKey[]; bytes: number }[] = []
   const hasRoom = (part: (typeof parts)[number], items: number, bytes: number) =>
-    part.changes.length + part.checks.length + items <= SHORT_TRANSACTION_SIZE_MAX &&
+    part.changes.length + part.checks.length + items <= transactionSizeMax(level) &&
     part.bytes + bytes <= BODY_BYTES_MAX
   for (const change of changes.toSorted((a, b) => placeOf(a) - placeOf(b))) {
     const bytes = bytesOfChange(change)
@@ -128,13 +128,19 @@ function bytesOfChange(change: PlannedChange): number {
   return bytesOf({ changes: [change], checks: [change] })
 }
 
+/** The length assumed for a value that somebody may have changed. It limits how many are read at once. */
+const ASSUMED_CHARS = 128 * 1024
+
 /**
  * Finds the key that caused a conflict, since the law does not report which condition failed. Returns null if a read
  * fails, so that an outage does not hide the conflict.
  */
 async function firstChanged(citizen: Pick<Citizen, 'get'>, checks: readonly SeenKey[], signal?: AbortSignal) {
   try {
-    for (const { key, version } of checks) if ((await citizen.get(key, { signal })).version !== version) return key
+    const versions = new Map(checks.map(({ key, version }) => [key, version]))
+    const lengths = checks.map(({ key }) => [key, ASSUMED_CHARS] as const)
+    for await (const [key, { version }] of readEach(citizen, lengths, { signal }))
+      if (version !== versions.get(key)) return key
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error
   }

@@ -12,7 +12,7 @@ import { badRequest, countedPlaceOf, cursorOf, nameValue, placeOf, type Topic, t
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { vital } from '../deadline.js'
-import { RELAYED } from '../internal-options.js'
+import { EACH_BEFORE, RELAYED } from '../internal-options.js'
 import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -27,7 +27,7 @@ import {
   type MirrorEvent,
   type MirrorOptions,
 } from './mirror.js'
-import { type PastEntry, type PastOptions, PastReading } from './past.js'
+import { type EachBefore, type PastEntry, type PastOptions, PastReading } from './past.js'
 import type { ReadingOptions } from './reading.js'
 import type { Piece } from './state-pages.js'
 import { KINDS, type Kind, notServed } from './subscriber.js'
@@ -122,13 +122,17 @@ export class OpenWatches {
     return historyOf(this.#reading(topic, options), place)
   }
 
-  past(what: Watched, options: PastOptions): AsyncIterableIterator<PastEntry, undefined> {
+  past(
+    what: Watched,
+    options: PastOptions & { readonly [EACH_BEFORE]?: EachBefore },
+  ): AsyncIterableIterator<PastEntry, undefined> {
     const topic = topicFrom(what)
     checkCall('past', options ?? {}, { before: true, ...OF_EVERY_CALL })
     const before = options?.before
     if (!Number.isSafeInteger(before) || before < 1)
       throw badRequest(`before is ${nameValue(before)}: it must be the number of a decree.`)
-    return yieldingItems(this.#options.clock, new PastReading(this.#reading(topic, options), before).entries())
+    const entries = new PastReading(this.#reading(topic, options), before).entries(options[EACH_BEFORE])
+    return yieldingItems(this.#options.clock, entries)
   }
 
   /** @param convert parses an event's string values into typed values */

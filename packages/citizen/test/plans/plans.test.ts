@@ -3,10 +3,10 @@ import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.js'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
 const many = (count: number) => Array.from({ length: count }, (_, n) => added(`k${n}`))
-const partsWith = (changes: readonly PlannedChange[], unchanged = 0) =>
-  partsOf({ changes, unchanged: many(unchanged), leftOut: [] })
-const sizes = (changes: readonly PlannedChange[], unchanged = 0) =>
-  partsWith(changes, unchanged).map((part) => [part.changes.length, part.checks.length])
+const partsWith = (changes: readonly PlannedChange[], unchanged = 0, level = 9) =>
+  partsOf({ changes, unchanged: many(unchanged), leftOut: [], level })
+const sizes = (changes: readonly PlannedChange[], unchanged = 0, level = 9) =>
+  partsWith(changes, unchanged, level).map((part) => [part.changes.length, part.checks.length])
 
 test('a plan is one decree while it fits, and checks the unchanged keys that fit beside it', () => {
   expect(sizes([], 5)).toEqual([])
@@ -17,6 +17,12 @@ test('a plan is one decree while it fits, and checks the unchanged keys that fit
     [64, 64],
     [1, 6],
   ])
+})
+
+test('at level 10, one decree has 1,024 changes, or 1,000 that take about 1 MiB', () => {
+  expect(sizes(many(1_025), 0, 10).map(([changes]) => changes)).toEqual([1_024, 1])
+  const large = many(1_000).map(({ key }) => added(key, 'ж'.repeat(524)))
+  expect(sizes(large, 5_000, 10)).toEqual([[1_000, 1_048]])
 })
 
 test('large values divide a plan too, and deletions come last', () => {

@@ -257,9 +257,8 @@ test('the room that a plan needs is exact, and values that shrink give theirs fi
   const named = (name: string, value: string) =>
     Array.from({ length: 70 }, (_, n) => [prefix + name + n, value] as const)
   await citizen.putAll([...named('old', 'x'), ...named('shrinks', 'x'.repeat(100))])
-  const parts = partsOf(
-    await planSync(citizen, prefix, new Map([...named('new', 'ж'.repeat(200)), ...named('shrinks', '')])),
-  )
+  const plan = await planSync(citizen, prefix, new Map([...named('new', 'ж'.repeat(200)), ...named('shrinks', '')]))
+  const parts = partsOf({ ...plan, level: 9 })
   await citizen.limitPrefix(prefix, 1)
   const { peakBytes = 0 } = (await lackOfRoom(citizen, parts)) ?? {}
   await citizen.limitPrefix(prefix, peakBytes - 1)
@@ -284,4 +283,62 @@ test('undo brings back a value that is older than the history, but cannot undo t
   const mistake = await settled(island, aged.put('a', 'bad'))
   expect((await settled(island, planFor(mistake))).changes).toMatchObject([{ before: 'bad', after: 'old' }])
   expect(await failure(island, planFor(first))).toEqual(said('STATE_GONE', 'none', /backup/))
+})
+
+test.each([
+  [10, 1],
+  [9, 16],
+])('at level %d, a sync of 1,000 changes and its undo each take %d decrees', async (holdLevel, count) => {
+  const island = new Island('alpha')
+  new TestGod(island, island.names, null, 16)
+  void island.host('alpha').start({ holdLevel })
+  const own = citizenOf(island, ['alpha'])
+  const named = (from: number, value: string) =>
+    Array.from({ length: 750 }, (_, n) => [`t/${from + n}`, value] as const)
+  await settled(island, own.putAll(named(0, 'old')))
+  const plan = await settled(island, planSync(own, 't/', new Map(named(250, 'new'))))
+  const { changes, decrees } = await settled(island, writePlan(own, partsOf(plan)))
+  const back = await settled(island, planUndo(own, { prefix: 't/' }, decrees ?? []))
+  const undone = await settled(island, writePlan(own, partsOf(back)))
+  expect([changes.length, undone.changes.length]).toEqual([1_000, 1_000])
+  expect([decrees, undone.decrees].map((span) => span && span.to - span.from + 1)).toEqual([count, count])
+})
+
+/** A service writes records, and a faulty worker spoils each one soon after. Every third record has a TTL. */
+async function planForSpoiled(records: number, snapshotDecrees: number) {
+  const island = new Island('alpha')
+  new TestGod(island, island.names, null, 16)
+  void island.host('alpha').start({ snapshotIntervals: { decrees: snapshotDecrees }, history: 'all' })
+  const own = citizenOf(island, ['alpha'])
+  const spans: Span[] = []
+  const wanted = new Map<string, string | null>()
+  const pipeline = async (first: number) => {
+    for (let n = first; n < records; n += 10) {
+      const key = `orders/${(Math.imul(n, 2_654_435_761) >>> 0).toString(16)}`
+      await own.put(key, `good ${n}`, n % 3 === 0 ? { ttlMs: 3_600_000 } : {})
+      if (n % 3 === 1) await own.delete(key)
+      if (n % 3 > 0) wanted.set(key, n % 3 === 1 ? null : `good ${n}`)
+      spans.push(only(await own.put(key, 'bad')))
+    }
+  }
+  await settled(island, Promise.all(Array.from({ length: 10 }, (_, n) => pipeline(n))), 600_000)
+  let bytes = 0
+  island.delayMs = (from, _, size) => {
+    if (from === 'alpha') bytes += size
+    return 0
+  }
+  const past = jest.spyOn(own, 'past')
+  const { changes, leftOut } = await settled(island, planUndo(own, { prefix: 'orders/' }, spans), 600_000)
+  expect(new Map(changes.map(({ key, after }) => [key, after]))).toEqual(wanted)
+  expect(leftOut.map(({ why }) => why)).toEqual(Array(records - wanted.size).fill('wasExpiring'))
+  return { bytes, reads: past.mock.calls.length }
+}
+
+test('planning an undo grows no faster than the job, although each key needs its own earlier state', async () => {
+  const [few, many] = [await planForSpoiled(100, 100_000), await planForSpoiled(500, 100_000)]
+  expect(many.bytes).toBeLessThan(6 * few.bytes)
+})
+
+test('an undo finds the earlier values on both sides of snapshots', async () => {
+  expect((await planForSpoiled(150, 50)).reads).toBeGreaterThan(2)
 })
