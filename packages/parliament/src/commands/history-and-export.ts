@@ -148,7 +148,10 @@ const exportSettings = {
     defaultText: 'the latest state',
     isFlagOnly: true,
   }),
-  expiring: { ...flag('also print keys with a TTL or a lease, which import makes permanent'), isFlagOnly: true },
+  expiring: {
+    ...flag('also print keys with a TTL or a lease, which import --expiring makes permanent'),
+    isFlagOnly: true,
+  },
   ...citizenSettings,
 } satisfies Settings
 

@@ -51,6 +51,7 @@ const settings = {
   },
   yes: { ...flag('let --sync delete by input from a pipe, or delete over half of the keys'), isFlagOnly: true },
   'if-absent': { ...flag('write only the keys that do not exist, and say how many were skipped'), isFlagOnly: true },
+  expiring: { ...flag('also import keys that had a TTL or a lease, and make them permanent'), isFlagOnly: true },
   'dry-run': flag('write nothing. Print the keys of the file without asking a parliament, or with --sync its plan'),
   ...citizenSettings,
 } satisfies Settings
@@ -88,8 +89,13 @@ export const importKeys = command({
     if (slip !== null) printNote(`warning: each key will begin with ${slip}`)
     checkSync(values, prefix, separator)
     let isExport = false
+    let expiring: readonly string[] = []
     const entries = await readEntries(file, {
       ...{ format, prefix, stripPrefix, separator, documents: document && new Set(document), isSync: values.sync },
+      keepsExpiring: values.expiring,
+      onSkipped: (keys) => {
+        expiring = keys
+      },
       onNote: printNote,
       onExport: () => {
         isExport = true
@@ -97,6 +103,8 @@ export const importKeys = command({
     })
     const isDoubled = noteDoubledPrefix(prefix, entries)
     if (values.sync) {
+      if (entries.size === 0 && expiring.length > 0)
+        throw new ParliamentError('USAGE', `nothing was written, since all keys of ${file ?? 'stdin'} are skipped`)
       if (![...entries.keys()].some((key) => isSetting(key, entries)))
         throw new ParliamentError(
           'USAGE',
@@ -106,11 +114,12 @@ export const importKeys = command({
         advice('import', file === null ? [] : [file], {
           'strip-prefix': stripPrefix + stripped,
           ...{ prefix, format, separator, document: document?.join(',') ?? null },
-          ...{ sync: true, yes: values.yes, 'dry-run': values['dry-run'], json },
+          ...{ sync: true, yes: values.yes, expiring: values.expiring, 'dry-run': values['dry-run'], json },
         })
       const wish = {
         prefix,
         entries,
+        skipped: expiring,
         isPiped: isPipe(file),
         isDryRun: values['dry-run'],
         isConfirmed: values.yes,
@@ -138,13 +147,17 @@ export const importKeys = command({
         const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
         return writing.finally(() => show(''))
       })
-      if (prefix !== '') await noteOtherKeys(citizen, prefix, entries, signal, isFolder(prefix, separator))
+      const wasSkipped = new Set(expiring)
+      const isInInput = (key: string) => entries.has(key) || wasSkipped.has(key)
+      if (prefix !== '') await noteOtherKeys(citizen, prefix, isInInput, signal, isFolder(prefix, separator))
       return written
     })
     const { decree, ...counts } = result
     const last = counts.written === 0 ? '' : `, the last by decree ${decree}`
     const skipped = 'skipped' in counts ? `; skipped ${counts.skipped} that already existed` : ''
-    print(json, { decree, result: counts }, `wrote ${counted(counts.written, 'key')}${last}${skipped}`)
+    const all = { ...counts, ...(expiring.length > 0 && { expiring: expiring.length }) }
+    const left = expiring.length === 0 ? '' : `; skipped ${expiring.length} with a TTL or a lease`
+    print(json, { decree, result: all }, `wrote ${counted(counts.written, 'key')}${last}${skipped}${left}`)
     return EXIT.DONE
   },
 })
@@ -205,13 +218,13 @@ function noteGluedPrefix(prefix: string, entries: ReadonlyMap<string, string>): 
 async function noteOtherKeys(
   citizen: Citizen,
   prefix: string,
-  entries: ReadonlyMap<string, string>,
+  isInInput: (key: string) => boolean,
   signal: AbortSignal,
   canSync: boolean,
 ): Promise<void> {
   let others = 0
   try {
-    for await (const { key } of citizen.list({ prefix }, { values: false, signal })) if (!entries.has(key)) others += 1
+    for await (const { key } of citizen.list({ prefix }, { values: false, signal })) if (!isInInput(key)) others += 1
   } catch (error) {
     if (error instanceof ParliamentError) return
     throw error

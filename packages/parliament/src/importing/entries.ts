@@ -18,8 +18,8 @@ export class ImportEntries {
   readonly text: string
   /** The entries of the current document; after {@link endLayers}, those of all documents merged. */
   all = new Map<string, string>()
-  /** How many entries had a TTL or a lease in the store that they were exported from. */
-  expiring = 0
+  /** The keys that had a TTL or a lease in the store that they were exported from. `all` has them too. */
+  readonly expiring: string[] = []
   /** The first name and the count of settings that were skipped for being `null`, `{}` or `[]`. */
   skipped: { readonly first: string; count: number } | null = null
   /** The first name and the count of env file values that contain a `${VARIABLE}` reference. */
@@ -50,8 +50,9 @@ export class ImportEntries {
    * Adds one entry.
    * @param setting what a later document of the file overrides as a whole: the name of the outermost list that contains
    * the entry, or else `name`
+   * @returns its key
    */
-  add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse', setting = name): void {
+  add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse', setting = name): string {
     if (!name.startsWith(this.stripped)) {
       const advice = 'give a --strip-prefix that all keys have, or export only the keys with that prefix'
       throw this.fault(
@@ -71,7 +72,10 @@ export class ImportEntries {
       throw this.fault(offset, `has too long a value for ${quoted(name)}`, limits)
     }
     if (this.all.has(key)) {
-      if (ifTwice === 'replace') return void this.all.set(key, value)
+      if (ifTwice === 'replace') {
+        this.all.set(key, value)
+        return key
+      }
       const first = placeIn(this.text, this.offsets[[...this.all.keys()].indexOf(key)] ?? 0)
       throw this.fault(offset, `has the key ${quoted(name)} twice, in ${first} and`, 'remove one of them')
     }
@@ -79,6 +83,7 @@ export class ImportEntries {
     this.all.set(key, value)
     this.offsets.push(offset)
     this.keysOf(setting)?.push(key)
+    return key
   }
 
   /** Begins a document whose settings replace those of the earlier ones. */

@@ -78,10 +78,10 @@ function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<J
     return field
   }
   const key = (format === 'etcd' ? base64In : textIn)(entries, only('key'), 'key')
-  if (object.fields.some(endsKey)) entries.expiring += 1
-  if (format === 'etcd' && fieldOf(object, 'value') === undefined) return entries.add(key, '', object.at)
-  const value = only('value')
-  entries.add(key, format === 'list' ? textIn(entries, value, key) : base64In(entries, value, key), object.at)
+  const isEmpty = format === 'etcd' && fieldOf(object, 'value') === undefined
+  const value = isEmpty ? '' : (format === 'list' ? textIn : base64In)(entries, only('value'), key)
+  const added = entries.add(key, value, object.at)
+  if (object.fields.some(endsKey)) entries.expiring.push(added)
 }
 
 /** Whether a field marks its key as expiring. Consul calls a lease a session, and etcd may write lease 0 for none. */

@@ -25,6 +25,10 @@ interface Reading {
   readonly isSync?: boolean
   /** Called if the input is an export from a store, whose keys still have their original prefix. */
   readonly onExport?: () => void
+  /** Whether to keep the keys that had a TTL or a lease, which become permanent. */
+  readonly keepsExpiring?: boolean
+  /** Called with the keys that are skipped because they had a TTL or a lease. */
+  readonly onSkipped?: (keys: readonly string[]) => void
   /** Called with notes for the user: what was guessed, and which parts of the file were ignored. */
   readonly onNote?: (note: string) => void
 }
@@ -112,12 +116,20 @@ function entriesInText(text: string, reading: ReadingWithoutYaml, extension: str
   return withNotes(entries, reading)
 }
 
-function withNotes(entries: ImportEntries, { onNote }: Reading): ReadonlyMap<string, string> {
+function withNotes(entries: ImportEntries, { keepsExpiring, onSkipped, onNote }: Reading): ReadonlyMap<string, string> {
   const { all, expiring, skipped, referring } = entries
-  if (expiring > 0)
-    onNote?.(
-      `warning: import drops the TTL or lease of ${counted(expiring, 'key')}, since what it writes never expires`,
-    )
+  const [first] = expiring
+  if (first !== undefined) {
+    const keys = counted(expiring.length, 'key')
+    if (keepsExpiring) onNote?.(`warning: import drops the TTL or lease of ${keys}, since what it writes never expires`)
+    else {
+      for (const key of expiring) all.delete(key)
+      onSkipped?.(expiring)
+      onNote?.(
+        `skipped ${keys} with a TTL or a lease, such as ${quoted(first)}: --expiring imports such keys, and makes them permanent`,
+      )
+    }
+  }
   if (skipped !== null)
     onNote?.(`skipped ${counted(skipped.count, 'setting')} with null, {} or [], such as ${quoted(skipped.first)}`)
   if (referring !== null) {

@@ -6,6 +6,8 @@ import { carryOut, printPlan } from './carry-out.js'
 export interface Sync {
   readonly prefix: string
   readonly entries: ReadonlyMap<string, string>
+  /** The keys of the input that are not in `entries`, since they had a TTL or a lease. */
+  readonly skipped?: readonly string[]
   /** Whether the input is not a regular file, and so may have been truncated. */
   readonly isPiped: boolean
   readonly isDryRun: boolean
@@ -27,8 +29,8 @@ export const isFolder = (prefix: string, separator: string | null): boolean =>
 
 /** Makes the keys with the prefix equal to the entries. @returns the exit code */
 export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, onServed: () => void): Promise<number> {
-  const { prefix, entries, json } = wish
-  const makePlan = () => planSync(citizen, prefix, entries, { signal })
+  const { prefix, entries, skipped = [], json } = wish
+  const makePlan = () => planSync(citizen, prefix, entries, { signal, skipped })
   const job = { plan: await makePlan(), topic: { prefix }, json }
   onServed()
   const mistake = keptPrefix(job.plan, wish)

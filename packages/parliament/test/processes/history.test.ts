@@ -105,13 +105,13 @@ describe('with stored data', () => {
   beforeEach(() => unpack('0.4.0-data.tar.gz', terminal.folder))
   afterEach(() => terminal.clear())
 
-  test('keys that expire are exported only on request, and then import warns', async () => {
+  test('keys that expire are exported only on request, and then import skips them', async () => {
     const [plain, all] = [await run('export level-5.backup'), await run('export level-5.backup --expiring')]
     const left = all.stdout.split('\n').filter((line) => !plain.stdout.includes(line))
     expect(new Set(left.map((line) => Object.keys(JSON.parse(line))[3]))).toEqual(new Set(['ttlMs', 'lease']))
     expect(plain.stderr).toContain(`left out ${left.length} keys`)
     const imported = async (input: string) => (await terminal.run(['import', '--dry-run'], { input })).stderr
-    expect(await imported(all.stdout)).toContain(`TTL or lease of ${left.length} keys`)
+    expect(await imported(all.stdout)).toContain(`skipped ${left.length} keys`)
     expect(await imported(plain.stdout)).not.toContain('TTL')
   })
 
@@ -198,7 +198,7 @@ describe('with one priest', () => {
     expect(await json('export')).toEqual(await json('export island/alpha'))
     const { stdout } = await run(`export config/ --before ${before} --expiring`)
     expect(stdout).toMatch(/"old".*\n.*"lifetime":"ttl"/)
-    expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('TTL or lease of 1 key')
+    expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('skipped 1 key')
     for (const words of ['paxon.backup', 'island/alpah/', 'paxon.backup --before 2'])
       expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup|alpah/))
     expect(await run('export nothing/ --dir island')).toMatchObject({ code: 0, stdout: '' })

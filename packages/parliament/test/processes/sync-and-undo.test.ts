@@ -158,14 +158,21 @@ test('a plain import deletes nothing, and tells of other keys and of a prefix th
 test('a sync that would stop at a quota writes nothing, and names a limit under which it passes', async () => {
   await citizen.put('half/old', 'x'.repeat(150_000))
   await citizen.limitPrefix('half/', 400_000)
-  const yaml = Array.from({ length: 300 }, (_, n) => `k${n}: ${'x'.repeat(1_000)}`).join('\n')
+  const yaml = Array.from({ length: 1_100 }, (_, n) => `k${n}: ${'x'.repeat(170)}`).join('\n')
   expect((await deploy('half/', yaml, '--yes', '--dry-run')).stderr).toContain('would be refused')
   const { code, stderr } = await deploy('half/', yaml, '--yes')
   expect([code, stderr]).toEqual([1, expect.stringMatching(/\d+ more than the limit of 400000/)])
   expect(Object.keys(await keysUnder('half/'))).toEqual(['old'])
   expect(await paste(stderr, 'raise the limit: ')).toMatchObject({ code: 0 })
-  expect(await deploy('half/', yaml, '--yes')).toMatchObject({ code: 0 })
-  expect(Object.keys(await keysUnder('half/'))).toHaveLength(300)
+  expect(await deploy('half/', yaml, '--yes')).toMatchObject({ code: 0, stderr: expect.stringContaining('2 decrees') })
+  expect(await citizen.get('half/k1099')).toMatchObject({ version: expect.any(Number) })
+})
+
+test('a sync of one decree needs room only for its result', async () => {
+  await citizen.put('whole/old', 'x'.repeat(150_000))
+  await citizen.limitPrefix('whole/', 400_000)
+  const yaml = Array.from({ length: 300 }, (_, n) => `k${n}: ${'x'.repeat(1_000)}`).join('\n')
+  expect(await deploy('whole/', yaml, '--yes')).toMatchObject({ code: 0, stderr: '' })
 })
 
 test.each([
@@ -355,4 +362,22 @@ test('watch --if-changed runs its command only for another value', async () => {
   await citizen.put('beat', 'a')
   await citizen.put('beat', 'b')
   expect(await watch.line('"change"')).toContain('"b"')
+})
+
+test('the leased keys of a dump are skipped and counted, and a sync does not delete them, unless with --expiring', async () => {
+  const entry = (key: string, lease = 0) => ({ key: btoa(key), value: btoa('dumped'), mod_revision: 5, lease })
+  const dump = (...kvs: object[]) => writeFileSync(terminal.path('dump.json'), JSON.stringify({ header: {}, kvs }))
+  const words = ['import', 'dump.json', '--strip-prefix', 'old/', '--prefix', 'dump/']
+  await citizen.put('dump/here', 'own')
+  dump(entry('old/here', 7))
+  expect(await terminal.json(words)).toMatchObject([{ result: { written: 0, expiring: 1 } }])
+  expect(await terminal.run([...words, '--sync', '--yes'])).toMatchObject({ code: 2 })
+  dump(entry('old/flag'), entry('old/here', 7), entry('old/gone', 7))
+  expect(await terminal.json(words)).toMatchObject([{ result: { written: 1, expiring: 2 } }])
+  await citizen.put('dump/stale', '')
+  const leftOut = ['dump/here', 'dump/gone'].map((key) => ({ key, why: 'expiringInInput' }))
+  expect(await terminal.json([...words, '--sync'])).toMatchObject([{ result: { ok: true, deleted: 1, leftOut } }])
+  expect(await keysUnder('dump/')).toEqual({ flag: 'dumped', here: 'own' })
+  await terminal.json([...words, '--sync', '--expiring'])
+  expect(await keysUnder('dump/')).toEqual({ flag: 'dumped', here: 'dumped', gone: 'dumped' })
 })
