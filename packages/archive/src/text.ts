@@ -1,7 +1,19 @@
 import { withoutControls } from '@paxon/law'
 
-/** Quotes a CSV field as in RFC 4180, if it contains a comma, a quote or a line break. */
-export const csvField = (field: string): string => (/[",\r\n]/.test(field) ? `"${field.replaceAll('"', '""')}"` : field)
+/**
+ * Matches each place where a spreadsheet could begin a cell with a formula. One that splits at semicolons or tabs
+ * ignores our quotation marks, since they are not at the start of its cell, so it also splits at line breaks.
+ */
+const BEFORE_FORMULA = /(?<=^|[;\t\r\n])(?=(?:"|[^\S\t\r\n])*[=+\-@＝＋－＠])/g
+
+/**
+ * Writes a CSV field. An apostrophe is inserted before anything but a number that could become a formula, since any
+ * client can choose the text. The field is quoted as in RFC 4180 if it contains a comma, a quote or a line break.
+ */
+export function csvField(field: string): string {
+  const text = /^-\d+$/.test(field) ? field : field.replace(BEFORE_FORMULA, "'")
+  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
+}
 
 /** Longer strings are cut to this many characters for display. */
 const SHOWN_MAX = 120

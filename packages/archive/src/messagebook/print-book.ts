@@ -106,7 +106,7 @@ export function* bookFirst(book: BookReading, onUnread?: OnUnread): Generator<st
         begun.add(ballotText(line.ballot), number, () => bookDecreeText(decree))
     } else if (line.dir === 'received') {
       for (const [code, ballot, decree] of firstRows(line, begun))
-        yield `${line.from.name},${code},${ballot === null ? -1 : ranks.number(ballot)},${csvField(decree)}`
+        yield `${csvField(line.from.name)},${code},${ballot === null ? -1 : ranks.number(ballot)},${csvField(decree)}`
     }
   }
 }
