@@ -58,7 +58,7 @@ async function withServer(folder: string, args: string[], use: (address: string)
 
 test('the service, the tests and the program of the README compile strictly, and curl gets what the page shows', async () => {
   sandbox.write(shop, { 'src/first.ts': /^```js\n([\s\S]*?)^```$/m.exec(read('README.md'))?.[1] ?? 'no program' })
-  await shell('npx tsc && npx parliament put stock/lamp 5')
+  await shell('npx tsc && npx --no-install parliament put stock/lamp 5')
   const calls = [...SERVICE.matchAll(/^\$ (curl .*)\n(.*)/gm)]
   expect(calls).toHaveLength(2)
   const exitCode = await withServer(shop, ['dist/main.js'], async (address) => {

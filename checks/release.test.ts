@@ -77,7 +77,7 @@ test('the manual, to which messages point, is packed', () => {
 })
 
 test('the commands for three machines in the README are among those of DEPLOYMENT, which are run on three hosts', () => {
-  const commands = [...read('README.md').matchAll(/^npx (parliament (?:init|serve|found) .*)$/gm)]
+  const commands = [...read('README.md').matchAll(/^npx --no-install (parliament (?:init|serve|found) .*)$/gm)]
   expect(commands).toHaveLength(3)
   for (const [, command] of commands) expect(read('docs/operations/DEPLOYMENT.md')).toContain(`\n${command}  `)
 })

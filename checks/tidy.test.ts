@@ -105,3 +105,9 @@ describe('each rule finds its violations:', () => {
     expect(brokenLinks('docs/a.md', pages)).toEqual(['#another'])
   })
 })
+
+test('no line for users lets npx download a package in place of ours', () => {
+  const isForUsers = /\.md$|^examples\/|^deploy\/|^packages\/[^/]+\/src\//
+  const found = [...texts].filter(([path, text]) => isForUsers.test(path) && /npx (?:parliament|paxon|\$)/.test(text))
+  expect(found.map(([path]) => path)).toEqual([])
+})

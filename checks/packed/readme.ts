@@ -55,7 +55,7 @@ export function followReadme(sandbox: Sandbox, folder: string): void {
   test('init, serve and found of the README run a parliament on this machine, and console shows it', async () => {
     const host = `127.0.0.1:${await freePort()}`
     const [init = [], serve = [], found = []] = ['init', 'serve', 'found'].map((command) =>
-      new RegExp(`^npx parliament (${command} .*)$`, 'm')
+      new RegExp(`^npx --no-install parliament (${command} .*)$`, 'm')
         .exec(README)?.[1]
         ?.replace(/a\.example\.org.*/, host)
         .split(' '),

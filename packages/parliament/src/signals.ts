@@ -78,7 +78,7 @@ const PARENT_MS = 500
 const ONLY_THIS_PROGRAM = /^(?:node )?['"]?(?:[^\s'"]*\/)?(?:parliament|paxon)(?:\.js)?['"]?(?:\s[^&;|]*)?$/
 
 /**
- * Shuts down a process started by npm (`npx parliament up`) once npm is killed. npm runs us through a shell, and
+ * Shuts down a process started by npm or npx once npm is killed. npm runs us through a shell, and
  * forwards SIGTERM only to that shell. We get no signal, so we poll until our parent pid changes.
  */
 export function leaveWithNpm(): void {

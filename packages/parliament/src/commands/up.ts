@@ -256,8 +256,8 @@ function readyText(
         ]),
     ...(chamber === null ? [] : [`See it at work: ${chamber}`]),
     'Try, in another terminal, in this folder:',
-    ...[...tries, 'status'].map((words) => `  npx ${commandLine(words, [], reach)}`),
-    `Follow the priests' logs with: npx ${commandLine('logs -f', [], { dir: resolve(dir) === resolve(ISLAND) ? null : dir })}`,
+    ...[...tries, 'status'].map((words) => `  npx --no-install ${commandLine(words, [], reach)}`),
+    `Follow the priests' logs with: npx --no-install ${commandLine('logs -f', [], { dir: resolve(dir) === resolve(ISLAND) ? null : dir })}`,
     'Ctrl-C ends it; the ledgers stay.',
   ].join('\n')
 }

@@ -44,7 +44,7 @@ async function raiseWithSecret(...flags: string[]): Promise<string> {
 /** Runs an example in a shell. One that follows a stream is ended after its first line. */
 async function expectAsPromised(example: string): Promise<void> {
   mkdirSync(join(folder(), 'bin'), { recursive: true })
-  const npx = `#!/bin/sh\nshift\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`
+  const npx = `#!/bin/sh\nshift 2\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`
   writeFileSync(join(folder(), 'bin/npx'), npx, { mode: 0o755 })
   const script = example.replace(/http:\/\/127\.0\.0\.1:470(\d)/g, (_, n) => urls()[n - 1] ?? '')
   const isStream = example.startsWith('curl -N')

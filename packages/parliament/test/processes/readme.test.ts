@@ -20,7 +20,7 @@ test('the commands under "Try it" in the README do what they say, one after anot
   const first = JSON.parse(await up.line('ready')) as { priests: { pid: number }[] }
   // What npx would find in a clone.
   mkdirSync(terminal.path('bin'))
-  writeFileSync(terminal.path('bin', 'npx'), `#!/bin/sh\nshift\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`)
+  writeFileSync(terminal.path('bin', 'npx'), `#!/bin/sh\nshift 2\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`)
   chmodSync(terminal.path('bin', 'npx'), 0o755)
   const env = { PATH: `${terminal.path('bin')}:${process.env.PATH}` }
   for (const command of lines) {

@@ -97,7 +97,7 @@ test.each([
 })
 
 test('a parliament that was started with npx ends when npx is killed', async () => {
-  const up = `exec npx parliament up --priests 1 --port 0 --dir "${terminal.path('island')}"`
+  const up = `exec npx --no-install parliament up --priests 1 --port 0 --dir "${terminal.path('island')}"`
   await endLauncher(['sh', '-c', `${up} >"${terminal.path('log')}" 2>&1`], 'SIGTERM')
   await eventually('the end of god', () => (record().pid === null ? true : null))
   expect(record().priests).toMatchObject([{ pid: null }])

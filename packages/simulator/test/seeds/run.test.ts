@@ -76,7 +76,7 @@ describe('a parliament from one seed', () => {
     const text = failureText({ ...outcome, ending: 'wrong', why: 'two decrees passed' })
     expect(text).toMatch(/^seed 5: wrong: two decrees passed\nplan: \{"seed":5/)
     expect(text).toContain(outcome.lastLines.at(-1))
-    expect(text).toContain('npx parliament simulate --seed 5 --verbose')
+    expect(text).toContain('npx --no-install parliament simulate --seed 5 --verbose')
   })
 
   it('has an exit code for each ending', () => {
