@@ -1,4 +1,4 @@
-import type { Citizen, Put, TransactRequest, TransactStep } from '@paxon/citizen'
+import type { Citizen, Put, TransactRequest, TransactStep, WriteOptions } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError, sizeText } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
@@ -44,11 +44,30 @@ const ttlFlag = (describe: string) =>
   value<number | undefined>(describe, keyTtl, { default: undefined, defaultText: 'never', isFlagOnly: true })
 const ttl = ttlFlag('delete the key after this time, such as 10s, 1h or 30d')
 
+const writeSettings = {
+  ...citizenSettings,
+  fenced: {
+    ...flag('inside "parliament lock NAME -- COMMAND": write only while that lock is still held'),
+    isFlagOnly: true,
+  },
+} satisfies Settings
+
+/** Returns the lock for `--fenced`, from the variables that `lock` has set. @throws ParliamentError USAGE */
+function lockOf({ fenced }: Values<typeof writeSettings>): WriteOptions['lock'] {
+  if (!fenced) return undefined
+  const { PARLIAMENT_LOCK: name, PARLIAMENT_TOKEN: token = '' } = process.env
+  if (name && /^[1-9]\d*$/.test(token) && Number.isSafeInteger(Number(token))) return { name, token: Number(token) }
+  throw new ParliamentError(
+    'USAGE',
+    'nothing was written, since --fenced needs PARLIAMENT_LOCK and PARLIAMENT_TOKEN: run this inside "parliament lock NAME -- COMMAND", which sets them',
+  )
+}
+
 const put = writing({
   usage: 'put <key> <value>',
   describe: 'write a value',
   settings: {
-    ...citizenSettings,
+    ...writeSettings,
     ttl: { ...ttl, isFlagOnly: 'silently' },
     'keep-lease': {
       ...flag('keep the lease or TTL that the key has, so that a registered key still ends with its program'),
@@ -61,6 +80,7 @@ const put = writing({
     ['put x - < FILE', 'write a file under x'],
     ['put x 3 --ttl 1m', 'a key that is deleted after a minute'],
     ['put nodes/a draining --keep-lease', 'change a key that a program has registered'],
+    ['put x 3 --fenced', 'in the command of a lock: only while that lock is held'],
     ['put x 3 --at ws://127.0.0.1:4701', 'through one priest'],
     ['put x -- -3', 'a value that looks like a flag'],
   ],
@@ -68,23 +88,24 @@ const put = writing({
     const key = keyArgument(word)
     if (values['keep-lease'] && values.ttl !== undefined)
       throw new ParliamentError('USAGE', 'a key has either a lease or a TTL: give only one of --keep-lease and --ttl')
+    const lock = lockOf(values)
     const text = await valueOrStdin(given)
     const { decree, version } = await asCitizen(values, (citizen, signal) =>
       values['keep-lease']
-        ? putKeepingLease(citizen, key, text, signal)
-        : warningOfLease(citizen, key, signal, () => citizen.put(key, text, { signal, ttlMs: values.ttl })),
+        ? putKeepingLease(citizen, key, text, { signal, lock })
+        : warningOfLease(citizen, key, signal, () => citizen.put(key, text, { signal, lock, ttlMs: values.ttl })),
     )
     const line = `decree ${decree}: ${shown(key)} is written, version ${version}`
     return { result: { decree, result: { version } }, line, ok: true }
   },
 })
 
-async function putKeepingLease(citizen: Citizen, key: string, text: string, signal: AbortSignal): Promise<Put> {
+async function putKeepingLease(citizen: Citizen, key: string, text: string, options: WriteOptions): Promise<Put> {
   try {
-    const { decree, version } = await citizen.update(key, () => text, { signal, keepLease: true })
+    const { decree, version } = await citizen.update(key, () => text, { ...options, keepLease: true })
     return { decree, version: version ?? decree }
   } catch (error) {
-    if (!(error instanceof ParliamentError) || error.code !== 'LEASE_ENDED') throw error
+    if (!(error instanceof ParliamentError) || error.code !== 'LEASE_ENDED' || options.lock) throw error
     const why = `the lease of ${shown(key)} belongs to another account or entry of the rights file, so nothing was written: use its secret, or the main secret`
     throw new ParliamentError(error.code, why, error.outcome, { cause: error })
   }
@@ -116,7 +137,7 @@ const remove = writing({
   describe: 'delete a key, or all keys with a prefix',
   // `prefix` is flag-only: a config file's `prefix` is meant for `watch`, and must not widen a delete.
   settings: {
-    ...citizenSettings,
+    ...writeSettings,
     prefix: { ...flag('delete all keys that begin with <key>'), isFlagOnly: 'silently' },
   },
   args: { key: KEY },
@@ -126,18 +147,23 @@ const remove = writing({
   ],
   write: async ({ values, args: { key: word = '' } }) => {
     const key = keyArgument(word)
-    if (values.prefix) return await deletePrefix(values, key)
-    const { decree, deleted } = await asCitizen(values, (citizen, signal) => citizen.delete(key, { signal }))
+    const lock = lockOf(values)
+    if (values.prefix) return await deletePrefix(values, key, lock)
+    const { decree, deleted } = await asCitizen(values, (citizen, signal) => citizen.delete(key, { signal, lock }))
     const line = `decree ${decree}: ${shown(key)} ${deleted ? 'is deleted' : 'did not exist'}`
     return { result: { decree, result: { deleted } }, line, ok: true }
   },
 })
 
-async function deletePrefix(values: Values<typeof citizenSettings>, prefix: string): Promise<Written> {
+async function deletePrefix(
+  values: Values<typeof citizenSettings>,
+  prefix: string,
+  lock: WriteOptions['lock'],
+): Promise<Written> {
   if (prefix === '')
     throw new ParliamentError('USAGE', 'an empty prefix would delete all keys: see whether a variable is not set')
   const { decree, deleted } = await asCitizen(values, (citizen, signal) =>
-    withUndoLine({ prefix }, signal, (noting) => citizen.deletePrefix(prefix, noting)),
+    withUndoLine({ prefix }, signal, (noting) => citizen.deletePrefix(prefix, { ...noting, lock })),
   )
   const slip = deleted === 0 ? slipIn(prefix) : null
   if (slip !== null) printNote(`warning: no key began with ${slip}`)
@@ -146,7 +172,7 @@ async function deletePrefix(values: Values<typeof citizenSettings>, prefix: stri
 }
 
 const casSettings = {
-  ...citizenSettings,
+  ...writeSettings,
   if: value<string | null>('only if the key has this value', (given) => given, { default: null }),
   'if-version': value<number | null>('only if the value has this version', wholeNumber(1, Number.MAX_SAFE_INTEGER), {
     default: null,
@@ -168,9 +194,12 @@ const cas = writing({
   write: async ({ values, args: { key: word = '', new: given = '' } }) => {
     const key = keyArgument(word)
     const condition = conditionOf(values)
+    const lock = lockOf(values)
     const to = await valueOrStdin(given)
     const swap = await asCitizen(values, (citizen, signal) =>
-      warningOfLease(citizen, key, signal, () => citizen.cas(key, { ...condition, to, ttlMs: values.ttl }, { signal })),
+      warningOfLease(citizen, key, signal, () =>
+        citizen.cas(key, { ...condition, to, ttlMs: values.ttl }, { signal, lock }),
+      ),
     )
     const { decree, ok, value, version } = swap
     const now = value === null ? `${shown(key)} is absent` : `${shown(key)} is ${shown(value)}, version ${version}`
@@ -194,7 +223,7 @@ const increment = writing({
   usage: 'increment <key>',
   describe: 'add to a whole number, and print the sum. A key that does not exist counts as 0',
   settings: {
-    ...citizenSettings,
+    ...writeSettings,
     by: value('what to add', wholeNumber(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER), { default: 1 }),
     ttl: ttlFlag('if this creates the key, delete it after this time, such as 10s, 1h or 30d'),
   },
@@ -206,7 +235,7 @@ const increment = writing({
   ],
   write: async ({ values, args: { key: word = '' } }) => {
     const key = keyArgument(word)
-    const options = { by: values.by, ttlMs: values.ttl }
+    const options = { by: values.by, ttlMs: values.ttl, lock: lockOf(values) }
     const sum = await asCitizen(values, (citizen, signal) => citizen.increment(key, { ...options, signal }))
     const { decree, ...result } = sum
     const line = `decree ${decree}: ${shown(key)} is ${sum.value}, version ${sum.version}`
@@ -288,14 +317,15 @@ async function limitPrefix(values: Values<typeof citizenSettings>, word: string,
 const transact = command({
   usage: 'transact',
   describe: 'change and read several keys at once. The exit code is 1 if a condition did not hold',
-  settings: citizenSettings,
+  settings: writeSettings,
   examples: [
     ['decree transact < t.json', 'with {"if":[{"key":"x","is":"3"}],"then":[{"put":"x","value":"4"},{"delete":"y"}]}'],
     [`decree transact <<< '{"then":[{"get":"x"},{"get":"y"}]}'`, 'several keys as of one decree'],
   ],
   run: async ({ values }) => {
+    const lock = lockOf(values)
     const request = await transactionFrom(await bytesOrStdin('the transaction', '-'))
-    const answer = await asCitizen(values, (citizen, signal) => citizen.transact(request, { signal }))
+    const answer = await asCitizen(values, (citizen, signal) => citizen.transact(request, { signal, lock }))
     const { decree, ok, results } = answer
     print(true, { decree, result: { ok, results } }, '')
     return ok ? EXIT.DONE : EXIT.NOT_DONE

@@ -148,6 +148,7 @@ const exportSettings = {
     defaultText: 'the latest state',
     isFlagOnly: true,
   }),
+  prefix: { ...flag('the last argument is a prefix, and not a misspelt source'), isFlagOnly: 'silently' },
   expiring: {
     ...flag('also print keys with a TTL or a lease, which import --expiring makes permanent'),
     isFlagOnly: true,
@@ -173,7 +174,9 @@ export const exportKeys = command({
   run: async ({ values, origins, all, json }) => {
     const [first = '', second = ''] = all
     const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
-    const isSure = all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
+    if (values.prefix && all.length === 1 && namesSource(all))
+      throw new ParliamentError('USAGE', `${quoted(first)} is a backup or a priest's folder: give the prefix after it`)
+    const isSure = values.prefix || all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
     // An argument that is not an existing path is either a key prefix or a misspelt backup name. Take it as a prefix
     // only if a flag or a trailing slash suggests so. Otherwise a typo would look like an empty export.
     const asksPriest = !namesSource(all) && (isSure || hasAddress || first.endsWith('/') || values.before !== null)
@@ -191,7 +194,7 @@ type ExportValues = Values<typeof exportSettings>
 
 function mayBePrefix(error: unknown): never {
   if (!(error instanceof ParliamentError)) throw error
-  const advice = 'If you mean a prefix of keys, end it with /, or give --before, --charter or --url as a flag'
+  const advice = 'If you mean a prefix of keys, end it with /, or give --prefix'
   throw new ParliamentError(error.code, `${error.message}. ${advice}`)
 }
 

@@ -6,10 +6,12 @@ import { advice } from '../output/advice.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { prefixAnyway } from '../settings/shared-flags.js'
 import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   ...citizenSettings,
+  prefix: prefixAnyway,
   keys: flag('print the keys alone'),
   folders: flag(
     'show one level: each deeper part is one line that ends in /. Such a list is not as of one decree, since it skips over each folder',

@@ -52,8 +52,7 @@ three times. To run it once a day, first claim the day. If that run fails, no ot
 
 Inside the job, this write fails with exit code 1 if the lock has been lost:
 
-  echo '{"if":[{"held":"jobs/nightly","token":'$PARLIAMENT_TOKEN'}],"then":[{"put":"k","value":"v"}]}' |
-    parliament decree transact`,
+  parliament put report/state done --fenced`,
   run: async (call) => {
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')
     if (call.values.show) return await (await import('./show-lock.js')).showLock(name, call)
@@ -156,7 +155,8 @@ async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<type
   held.signal.addEventListener('abort', runner.end)
   try {
     const leftMs = () => DEAD_PART * call.values.ttl - leaseAgeMs(held, systemClock)
-    const outcome = runner.run(call.program, { variable: ['PARLIAMENT_TOKEN', held.token], leftMs })
+    const env = { PARLIAMENT_LOCK: held.name }
+    const outcome = runner.run(call.program, { variable: ['PARLIAMENT_TOKEN', held.token], env, leftMs })
     if (held.signal.aborted) runner.end()
     return await outcome
   } catch (error) {

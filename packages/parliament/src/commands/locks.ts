@@ -6,13 +6,14 @@ import { advice } from '../output/advice.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { prefixAnyway } from '../settings/shared-flags.js'
 import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 import { nameClients } from './ask-for-clients.js'
 
 export const locks = command({
   usage: 'locks [prefix]',
   describe: 'print who holds each lock and who waits for it, all as of one decree',
-  settings: citizenSettings,
+  settings: { ...citizenSettings, prefix: prefixAnyway },
   args: { prefix: 'only locks whose names begin with this text, UTF-8' },
   examples: [
     ['locks', 'a line for each holder and each waiter, with its program'],

@@ -25,6 +25,7 @@ export interface RunnerOptions {
 export interface RunOptions {
   /** An extra environment variable for the command. Its value differs from run to run. */
   readonly variable: readonly [name: string, value: number]
+  readonly env?: Readonly<Record<string, string>>
   /** What the command reads on stdin. Default: our stdin. */
   readonly input?: readonly Uint8Array[]
   /** Returns how soon the command must be dead. That grows as its lock is renewed. */
@@ -75,7 +76,7 @@ export class CommandRunner {
   }
 
   /** Runs a command to completion. It is spawned synchronously, before this returns its promise. @throws CannotRun */
-  async run([file = '', ...args]: readonly string[], { variable, input, leftMs }: RunOptions): Promise<Outcome> {
+  async run([file = '', ...args]: readonly string[], { variable, env, input, leftMs }: RunOptions): Promise<Outcome> {
     const { graceMs, sharesSession } = this.#options
     if (this.#guard?.isThere !== true) this.#guard = new Guard()
     if (!this.#guard.isThere) throw new CannotRun(file, 'no process to guard it')
@@ -90,7 +91,7 @@ export class CommandRunner {
     try {
       const child = start(file, args, {
         detached: !sharesSession,
-        env: { ...process.env, [variable[0]]: String(variable[1]) },
+        env: { ...process.env, ...env, [variable[0]]: String(variable[1]) },
         stdio: [stdin?.stdio ?? 'inherit', 'inherit', 'inherit', ...furtherStdio()],
       })
       if (child.pid === undefined) {

@@ -131,3 +131,9 @@ export function originFrom(given: string): string {
     )
   return url.origin
 }
+
+/** For commands whose argument is always a prefix. They accept the flag that `delete`, `watch` and others need. */
+export const prefixAnyway = {
+  ...flag('changes nothing, since the argument is a prefix anyway'),
+  isFlagOnly: 'silently',
+} as const

@@ -7,7 +7,7 @@ import type { Settings, Sources } from './settings.js'
 const PREFIX = 'PARLIAMENT_'
 
 /** The variables that `lock` and `watch` set for their child command, which may itself call `parliament`. */
-const FOR_COMMANDS: readonly string[] = ['PARLIAMENT_TOKEN', 'PARLIAMENT_DECREE']
+const FOR_COMMANDS: readonly string[] = ['PARLIAMENT_LOCK', 'PARLIAMENT_TOKEN', 'PARLIAMENT_DECREE']
 
 /** Other programs' names for our variables, for "did you mean" hints. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {

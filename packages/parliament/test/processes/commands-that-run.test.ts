@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
@@ -290,7 +290,9 @@ describe.each([
     const shell = (words: string) => `exec bash -c 'exec ${setting} "$@" 4>&1 9>&1 7<job.sh 200>&2' - ${words}`
     const alone = await terminal.start(['perl', '-e', program], { shell: `shift; ${shell('"$@"')}` }).line('seen')
     const running = start(['perl', '-e', program], { shell: shell('"$0" "$@"') })
-    expect((await running.line('seen')).replace(new RegExp(` ${variable}=\\d+`), '')).toBe(alone)
+    expect((await running.line('seen')).replace(new RegExp(`( PARLIAMENT_LOCK=same)? ${variable}=\\d+`), '')).toBe(
+      alone,
+    )
     expect(alone).toMatch(/ 200 .*4 7 9 .*a\.b=1/)
     running.kill('SIGTERM')
   })
@@ -384,23 +386,78 @@ test('--quiet says nothing if others hold the lock, and gives an outage an exit 
   expect(existsSync(terminal.path('ran'))).toBe(false)
 })
 
-test('the lines in the help of lock run a job once on three machines, and fence its write', async () => {
-  const { stdout } = await terminal.run(['lock', '--help'])
-  const [cron, fenced] = [/^ +parliament cas .*/m, /^ +echo .*\n.*/m].map((line) => line.exec(stdout)?.[0] ?? 'false')
-  const manual = readFileSync(resolve('docs/reference/COMMANDS.md'), 'utf8')
-  for (const line of `${cron}\n${fenced}`.split('\n')) expect(manual).toContain(line.trim())
-  writeFileSync(terminal.path('parliament'), `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"`, { mode: 0o755 })
-  writeFileSync(terminal.path('nightly.sh'), `#!/bin/sh\necho $PARLIAMENT_TOKEN >> tokens\n${fenced}`, { mode: 0o755 })
-  const run = async (shell: string, more = {}) => {
-    const env = { PARLIAMENT_AT: at[1] ?? '', PATH: `${terminal.folder}:${process.env.PATH}`, ...more }
-    return (await terminal.run([], { shell: shell.replace('job.sh', 'nightly.sh'), env })).code
+const MANUAL = readFileSync(resolve('docs/reference/COMMANDS.md'), 'utf8')
+const script = (name: string, text: string) => writeFileSync(terminal.path(name), `#!/bin/sh\n${text}`, { mode: 0o755 })
+
+test('the crontab of the manual runs each job once on three machines, also in the hour that occurs twice', async () => {
+  const [save = 'false'] = /^\(umask .*/m.exec(MANUAL) ?? []
+  const [daily = 'false', hourly = 'false'] = Array.from(
+    MANUAL.matchAll(/^\d+ \S+ \* \* \* (.*)/gm),
+    ([, line]) => line,
+  )
+  const help = (await terminal.run(['lock', '--help'])).stdout.match(/(?<=^ +)parliament (?:cas|put) .*/gm) ?? []
+  expect(help.map((line) => MANUAL.includes(line))).toEqual([true, true])
+  mkdirSync(terminal.path('home/bin'), { recursive: true })
+  script('home/bin/parliament', `exec "${process.execPath}" "${PROGRAM}" "$@"`)
+  script('home/bin/date', 'exec /bin/date -d "$NOW" "$@"')
+  script('home/job.sh', `echo daily >> runs; ${help[1]}`)
+  script('home/hourly.sh', 'echo hourly >> runs')
+  const HOME = terminal.path('home')
+  const env = { HOME, PATH: `${HOME}/bin:${process.env.PATH}`, PARLIAMENT_URL: at[1] ?? '' }
+  await terminal.run([], { shell: save, env })
+  // Cron ends a command at an unescaped %, and takes the backslash from an escaped one.
+  const asCron = async (line: string, NOW: string) => {
+    const LINE = line.split(/(?<!\\)%/)[0]?.replaceAll('\\%', '%') ?? ''
+    const bare = 'env -i HOME="$HOME" PATH=/usr/bin:/bin TZ=EST5EDT,M3.2.0,M11.1.0 NOW="$NOW"'
+    return (await terminal.run([], { shell: `cd; ${bare} /bin/sh -c "$LINE"`, env: { HOME, NOW, LINE } })).code
   }
-  expect([await run(`${cron}`), await run(`${cron}`), await run(`${cron}`)]).toEqual([0, 5, 5])
-  const tokens = readFileSync(terminal.path('tokens'), 'utf8').trim().split('\n')
-  expect([tokens.length, (await citizen.get('k')).value]).toEqual([1, 'v'])
-  await citizen.delete('k')
-  expect([await run(`${fenced}`, { PARLIAMENT_TOKEN: tokens[0] }), (await citizen.get('k')).value]).toEqual([1, null])
+  const [first, second] = ['2026-11-01 05:10 UTC', '2026-11-01 06:10 UTC']
+  expect([await asCron(daily, first), await asCron(daily, first), await asCron(daily, second)]).toEqual([0, 5, 5])
+  expect([await asCron(hourly, first), await asCron(hourly, first), await asCron(hourly, second)]).toEqual([0, 5, 0])
+  expect(readFileSync(terminal.path('home/runs'), 'utf8')).toBe('daily\nhourly\nhourly\n')
+  expect((await citizen.get('report/state')).value).toBe('done')
 }, 60_000)
+
+test('--fenced writes only while the lock of the surrounding command is held', async () => {
+  const writes = [
+    'put f/a 1',
+    'put f/a 1 --keep-lease',
+    'put f/a 2 --keep-lease',
+    'cas f/b 1 --if-absent',
+    'increment f/c',
+    'delete f/d',
+    'delete f/e/ --prefix',
+    'decree put f/g 1',
+  ].map((line) => [...line.split(' '), '--fenced', ...at])
+  const state = async () => (await citizen.page({ prefix: 'f/' })).entries.map(({ key, value }) => `${key}=${value}`)
+  const codes = async (env: Record<string, string>) => {
+    await citizen.deletePrefix('f/')
+    await citizen.putAll(Object.entries({ 'f/a': '1', 'f/d': '0', 'f/e/1': '0' }))
+    const all = new Set<number | null>()
+    for (const words of writes) all.add((await terminal.run(words, { env })).code)
+    return [...all, ...(await state())]
+  }
+  const holder = hold('fence 1', 'echo "held $PARLIAMENT_TOKEN $PARLIAMENT_LOCK"; exec sleep 60')
+  const [, PARLIAMENT_TOKEN = '', PARLIAMENT_LOCK = ''] = /held (\d+) (.*)/.exec(await holder.line('held')) ?? []
+  const env = { PARLIAMENT_TOKEN, PARLIAMENT_LOCK }
+  expect(await codes(env)).toEqual([0, 'f/a=2', 'f/b=1', 'f/c=1', 'f/g=1'])
+  holder.kill('SIGTERM')
+  await end(holder)
+  const next = await citizen.acquire('fence 1')
+  expect(await codes(env)).toEqual([1, 'f/a=1', 'f/d=0', 'f/e/1=0'])
+  expect(await codes({})).toEqual([2, 'f/a=1', 'f/d=0', 'f/e/1=0'])
+  await next?.release()
+})
+
+test('list, locks and export accept --prefix, as the commands do that change what they show', async () => {
+  await citizen.put('tenants-acme', 'gold')
+  const held = await citizen.acquire('tenants-acme')
+  for (const name of ['list', 'locks', 'export'])
+    expect(await terminal.json([name, '--prefix', 'tenants-', ...at])).toHaveLength(1)
+  await held?.release()
+  expect(await terminal.run(['export', '--prefix', 'nobody'])).toMatchObject({ code: 0, stdout: '' })
+  expect(await terminal.run(['export', '--prefix', 'island/alpha'])).toMatchObject({ code: 2, stdout: '' })
+})
 
 describe('watch', () => {
   const watch = (key: string, script: string, options?: StartOptions) =>
