@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { eventually } from '../testing/eventually.js'
+import { votersIn } from '../testing/processes/ballots.js'
 import { bound, IS_TIMED, missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { unexpectedAlarms } from './containers/alarms.js'
@@ -109,7 +110,10 @@ async function runBlocks({ title, blocks }) {
   if (stopsMajority) file?.addEvent({ what: 'up', name: 'a majority', wasPresident: false, majority: true })
 }
 
-/** The page promises that one number goes from beta's open vote through the takeover to the client's answer. */
+/**
+ * The page promises that one number goes from beta's open vote through the takeover to the client's answer, and
+ * that the ledgers have only a minority's votes in the old ballot.
+ */
 function checkRescue(output) {
   const number = Number(/Decree (\d+), .*: put citizens\/carl/.exec(output)[1])
   const names = (pattern) =>
@@ -120,6 +124,14 @@ function checkRescue(output) {
   assert.ok(names(/takes over decrees? ([^:]+):/g), `No line takes over decree ${number}.`)
   assert.ok(names(/ (?:beta|gamma|delta) passes decrees? (\S+)/g), `No new president passes decree ${number}.`)
   assert.ok(names(/carl is told that its write has passed as decree (\d+)/g), `Carl is not told of decree ${number}.`)
+  const [first, ...later] = votersIn(output)
+  assert.deepEqual(
+    [first, later.at(-1)],
+    [
+      ['alpha', 'beta'],
+      ['beta', 'gamma', 'delta'],
+    ],
+  )
 }
 
 async function runCommand(line) {

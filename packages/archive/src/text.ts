@@ -1,4 +1,4 @@
-import { withoutControls } from '@paxon/law'
+import { startOf, withoutControls } from '@paxon/law'
 
 /**
  * Matches each place where a spreadsheet could begin a cell with a formula. One that splits at semicolons or tabs
@@ -23,6 +23,6 @@ const SHOWN_MAX = 120
  * contents. JSON and CSV output keep the full text.
  */
 export function onOneLine(text: string): string {
-  const shown = withoutControls(text.slice(0, SHOWN_MAX))
+  const shown = withoutControls(startOf(text, SHOWN_MAX))
   return text.length > SHOWN_MAX ? `${shown}… (${text.length} characters)` : shown
 }

@@ -291,6 +291,14 @@ describe('the history', () => {
     expect(history.happenings.filter(({ text }) => text.includes('majority')).map(({ at }) => at)).toEqual([3, 0])
   })
 
+  test('says when the page was hidden or asleep, and so may have missed something', () => {
+    const history = new PageHistory()
+    for (const [at, wallMs] of [0, 9_000, 69_000].entries()) history.add(at, healthy(), wallMs)
+    expect(history.happenings.filter(({ kind }) => kind === 'unseen')).toMatchObject([
+      { at: 2, text: expect.stringMatching(/asleep for (60 s|1 min).*may be missing/) },
+    ])
+  })
+
   test('has each thing that happens once', () => {
     const history = new PageHistory()
     const next = { president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>

@@ -41,13 +41,15 @@ test('an excerpt has all that has changed, however long or many the lines are', 
   expect(shown('a\n'.repeat(5_000), 'b\n'.repeat(5_000))).toHaveLength(10_001)
 })
 
-test('JSON on one line is compared field by field, also if it is malformed', () => {
+test('JSON on one line is compared field by field, and other text as it is', () => {
   const changed = (before: string, after: string) =>
     lineDifference(before, after).flatMap(([sign, text]) => (sign === ' ' ? [] : sign + text))
   const settings = (port: string) => `{"name":"a,\\"{b","db":{"port":${port},"tags":[]},"id":12345678901234567891}`
   expect(changed(settings('1'), settings('2'))).toEqual(['-    "port":1,', '+    "port":2,'])
-  expect(changed('{"a":1,"b":2}\n', '{"a":1,"b":')).toEqual(['-  "b":2', '-}', '-', '+  "b":'])
-  expect(lineDifference(null, '['.repeat(100_000)).every(([, text]) => text.length < 100)).toBe(true)
+  expect(changed('{"a":1,"b":2}\n', '{"a":1,"b":')).toEqual(['-{"a":1,"b":2}', '-', '+{"a":1,"b":'])
+  expect(changed('{{name}}, hello', '[x], y')).toEqual(['-{{name}}, hello', '+[x], y'])
+  const deep = '['.repeat(2_000) + ']'.repeat(2_000)
+  expect(lineDifference(null, deep).every(([, text]) => text.length < 100)).toBe(true)
 })
 
 test('values that differ always have a line that differs', () => {

@@ -4,11 +4,12 @@ import { base64, decodeUtf8 } from './encoding.js'
 
 /**
  * Matches line breaks, terminal control codes, invisible characters, and those that change the text direction. Two
- * cases are not matched, because emoji and scripts such as Persian need them: a variation selector after a pictograph,
- * and a joiner between visible non-ASCII characters.
+ * cases are not matched, because emoji and scripts such as Persian need them: a variation selector after a pictograph
+ * or in a keycap, and a joiner between visible non-ASCII characters. A flag such as Scotland's is made of invisible
+ * tags, so it is matched as a whole, and kept.
  */
 const HIDDEN =
-  /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F])(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
+  /\u{1F3F4}\u{E0067}\u{E0062}[\u{E0061}-\u{E007A}]{3}\u{E007F}|[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F]|[\d#*]\uFE0F(?=\u20E3))(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
 
 /** Escapes a character as JSON does, with a surrogate pair above U+FFFF, so that escaped JSON keeps its value. */
 const escaped = (character: string): string =>
@@ -21,7 +22,17 @@ const escaped = (character: string): string =>
  * @param kept control characters to leave unescaped
  */
 export const withoutControls = (text: string, kept = ''): string =>
-  text.replace(HIDDEN, (character) => (kept.includes(character) ? character : escaped(character)))
+  text.replace(HIDDEN, (found) => (kept.includes(found) || found.startsWith('🏴') ? found : escaped(found)))
+
+/** Returns the start of a text, of at most `max` code units, without cutting an emoji or an accented letter in half. */
+export function startOf(text: string, max: number): string {
+  if (text.length <= max) return text
+  graphemes ??= new Intl.Segmenter()
+  return text.slice(0, graphemes.segment(text.slice(0, max + 2)).containing(max)?.index)
+}
+
+/** Created at its first use, since that takes some milliseconds. */
+let graphemes: Intl.Segmenter | undefined
 
 /**
  * Escapes the three Unicode line breaks that JSON allows within strings. Node's `readline` or Python's `splitlines`

@@ -15,7 +15,7 @@ import {
   wholeParliament,
 } from './live-scene.js'
 import { readsAll, type Team, teamOf } from './team.js'
-import { oneLine } from './value-texts.js'
+import { abridged, oneLine } from './value-texts.js'
 
 /** The interval and timeout of status requests to each priest. */
 const ASK_MS = 250
@@ -242,7 +242,7 @@ export class Follower {
     const parliament = parliamentOfMost(asked)
     this.firstParliament ??= parliament
     this.isReplaced ||= parliament !== null && parliament !== this.firstParliament
-    this.history.add(systemClock.now(), this.priests)
+    this.history.add(systemClock.now(), this.priests, systemClock.wallNow?.())
     if (areAllAsked(this.priests)) this.judge(systemClock.now())
     this.options.onChange()
   }
@@ -331,7 +331,7 @@ export function changesText(changes: readonly KeyChange[]): string {
   for (const { key, value } of changes) {
     const change = value === null ? `${key} deleted` : `${key} = ${value.slice(0, LETTERS_MAX)}`
     text += text === '' ? change : `, ${change}`
-    if (text.length > LETTERS_MAX) return `${text.slice(0, LETTERS_MAX - 1)}…`
+    if (text.length > LETTERS_MAX) return abridged(text, LETTERS_MAX - 1)
   }
   return text
 }

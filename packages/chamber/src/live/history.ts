@@ -1,5 +1,6 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { ballotText } from '@paxon/synod'
+import { timeText } from '@paxon/wire'
 import { asSentence } from '../scene/explain.js'
 import {
   absenceOf,
@@ -14,7 +15,9 @@ import {
 } from './live-scene.js'
 import { changesBetween, lastChanges, type Settings } from './settings.js'
 
-const HAPPENINGS_MAX = 100
+export const HAPPENINGS_MAX = 100
+/** A longer time between two polls is reported, since an election or an absence may have begun and ended in it. */
+const UNSEEN_MS = 10_000
 
 export interface Happening {
   /** The time, on the clock passed to {@link PageHistory.add}. */
@@ -34,6 +37,8 @@ export class PageHistory {
   /** When the page first knew the state of every priest. */
   openedAt = Number.POSITIVE_INFINITY
   private looks = 0
+  /** The wall-clock time of the last poll. */
+  private polledAt = Number.POSITIVE_INFINITY
   /** The last text noted for each subject. */
   private readonly said = new Map<string, string>()
   /** The first and the latest observed value of each setting. */
@@ -42,8 +47,15 @@ export class PageHistory {
   /** The prefixes that the page's secret could read at the last poll, as JSON. */
   private readable = ''
 
-  add(at: number, priests: readonly LivePriest[]): void {
+  /** @param wallMs the wall-clock time, which unlike `at` advances while a laptop sleeps */
+  add(at: number, priests: readonly LivePriest[], wallMs = at): void {
     if (!areAllAsked(priests)) return
+    const unseenMs = wallMs - this.polledAt
+    this.polledAt = wallMs
+    if (unseenMs > UNSEEN_MS) {
+      const text = `This page was hidden or asleep for ${timeText(unseenMs)}, so events of that time may be missing.`
+      this.keep({ at, kind: 'unseen', subject: 'polls', text, isInitial: false })
+    }
     const seen = 'This page reaches the priests now.'
     if (isBlind(priests)) return this.note('sight', { at, kind: 'unseen', text: `${blindText(priests)}.` }, seen)
     this.note('sight', { at, kind: 'return', text: seen }, seen)

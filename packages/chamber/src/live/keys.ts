@@ -1,4 +1,5 @@
 import type { Citizen, Got } from '@paxon/citizen'
+import { abridged } from './value-texts.js'
 
 /** Rows per page. */
 export const ROWS = 25
@@ -75,7 +76,7 @@ export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise
       return [same]
     const got = await citizen.get(key, { level })
     if (got.value === null) return []
-    const value = got.value.length > LETTERS_MAX ? `${got.value.slice(0, LETTERS_MAX)}…` : got.value
+    const value = abridged(got.value, LETTERS_MAX)
     const ttl = got.ttlMs === undefined ? null : { leftMs: got.ttlMs, readAt: now(), ballot }
     return [{ key, isFolder: false, version: got.version, value, ttl, lease: got.lease ?? null }]
   })
@@ -102,8 +103,6 @@ export async function changeKey(
     const { ok, decree } = await citizen.cas(key, { ifAbsent: true, to: value, ttlMs })
     return ok ? decree : null
   }
-  // Keep the key's lease and TTL. Below feature level (cluster version) 4, reads omit the lease, so a put could
-  // silently drop it. But priests at those levels refuse `keepTtl`, so the write fails instead.
   const step = value === null ? { delete: key } : { put: key, value, lease, keepTtl: true }
   const isSame = version === null ? { key, is: null } : { key, version }
   const { ok, decree } = await citizen.transact({ if: [isSame], then: [step] })

@@ -10,13 +10,12 @@ export type DiffLine = readonly [sign: ' ' | '-' | '+' | '…', text: string]
 const EDITS_MAX = 1_000
 const CONTEXT_LINES = 2
 const INDENTS_MAX = 16
-const ONE_LINE_JSON = /^[[{][^\n]*\n?$/
 
 /** Returns a full line diff of two values. Null has no lines. */
 export function lineDifference(before: string | null, after: string | null): DiffLine[] {
   // Pretty-print JSON only if both values are one-liners. If they differ only in formatting, reformatting one could
   // make them look equal.
-  const isJson = [before, after].every((value) => value === null || ONE_LINE_JSON.test(value))
+  const isJson = [before, after].every((value) => value === null || isOneLineJson(value))
   const linesOf = (value: string | null) => (value === null ? [] : (isJson ? broken(value) : value).split('\n'))
   const [old, now] = [linesOf(before), linesOf(after)]
   const shorter = Math.min(old.length, now.length)
@@ -28,6 +27,15 @@ export function lineDifference(before: string | null, after: string | null): Dif
     ...shortestEdit(old.slice(head, old.length - tail), now.slice(head, now.length - tail)),
     ...marked(' ', old.slice(old.length - tail)),
   ]
+}
+
+/** Whether a value is a JSON object or array on one line. A template such as `{{name}}, hello` only begins like one. */
+function isOneLineJson(value: string): boolean {
+  try {
+    return /^[[{][^\n]*\n?$/.test(value) && JSON.parse(value) !== null
+  } catch {
+    return false
+  }
 }
 
 /**

@@ -1,10 +1,13 @@
-import { withoutControls } from '@paxon/law'
+import { startOf, withoutControls } from '@paxon/law'
 
 /**
  * Sanitizes user-supplied text for inline display. A line break could fake a separate row, and a bidi control could
  * reverse the following words.
  */
 export const oneLine = (text: string): string => withoutControls(text.replaceAll(/\r\n|[\r\n\u2028\u2029]/g, '↵'), '\t')
+
+/** Shortens a text to `max` code units and an ellipsis. */
+export const abridged = (text: string, max: number): string => (text.length > max ? `${startOf(text, max)}…` : text)
 
 export const countText = (count: number): string =>
   count.toLocaleString('en', { maximumFractionDigits: count < 10 ? 1 : 0 })

@@ -28,7 +28,7 @@ export function listed(names: Iterable<string>): string {
 /** Cuts a text that does not fit and ends it with an ellipsis, because SVG has no `text-overflow`. */
 export function shortened(text: string, fits: (text: string) => boolean): string {
   if (fits(text)) return text
-  const letters = [...text]
+  const letters = Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment)
   const cutAt = (count: number) => `${letters.slice(0, count).join('').trimEnd()}…`
   let [fitting, tooMany] = [0, letters.length]
   while (tooMany - fitting > 1) {

@@ -341,6 +341,46 @@ inWholeBrowser(
       await Promise.all([registration.end(), citizen.delete('node')])
     })
 
+    test('opens one editor on a double click, and says how a save ends that the user has not waited for', async () => {
+      const citizen = client()
+      const key = 'a1️⃣👨‍👩‍👧'
+      await citizen.put(key, `${'v'.repeat(196)}👨‍👩‍👧`)
+      await page.goto(`${link}&view=keys&prefix=a1`)
+      await shows('#keys td', /^v{196}…$/)
+      await page
+        .getByRole('link', { name: key, exact: true })
+        .evaluate((one: HTMLElement) => [one.click(), one.click()])
+      const saveAndLeave = async (value: string) => {
+        await page.getByRole('dialog').getByLabel('Value').fill(value)
+        expect(await page.locator('dialog').count()).toBe(1)
+        for (const name of cluster.names) await cluster.signal(name, 'SIGSTOP')
+        try {
+          await press('Save')
+          await shows('dialog [role=status]', 'under way')
+          await press('Close')
+          await page.getByRole('dialog').waitFor({ state: 'detached' })
+        } finally {
+          cluster.thaw()
+        }
+      }
+      await saveAndLeave('late')
+      await shows('dialog', `${key} is saved, as version`)
+      await expectUsable()
+      expect((await citizen.get(key)).value).toBe('late')
+      await press('Close')
+
+      await show(key)
+      await shows('dialog .why', 'Version')
+      await citizen.put(key, 'theirs')
+      await saveAndLeave('too late')
+      await shows('dialog [role=alert]', 'Nothing was written')
+      expect(await page.getByRole('dialog').getByLabel('Value').inputValue()).toBe('too late')
+      await press('Cancel')
+      await show('Overview')
+      await shows('#happenings', 'at most an hour')
+      await citizen.delete(key)
+    })
+
     test('opens on the trouble before it, with values for the keyboard, the mouse and a finger', async () => {
       const killed = await cluster.president()
       await cluster.stopPriest(killed, 'SIGKILL')

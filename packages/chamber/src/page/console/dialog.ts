@@ -16,11 +16,30 @@ export function openDialog(title: string, ...children: readonly Child[]): HTMLDi
   return dialog
 }
 
-/** Reopens a dialog, so that the user sees a failure that arrives after closing it. */
+/** Reopens a dialog, so that the user sees a result that arrives after closing it. */
 export function reopen(dialog: HTMLDialogElement): void {
   if (dialog.open) return
   document.body.append(dialog)
   dialog.showModal()
+}
+
+/** Tells the user that a write is under way. `close` is the dialog's button that would otherwise say "Cancel". */
+export function showUnderWay(status: HTMLElement, close: HTMLElement, isUnderWay: boolean): void {
+  status.textContent = isUnderWay
+    ? 'The write is under way. Closing does not stop it, and you will be told how it ends.'
+    : ''
+  close.textContent = isUnderWay ? 'Close' : 'Cancel'
+}
+
+/** Closes a dialog after its write has succeeded. If the user has closed it already, says so in a new one. */
+export function closeAfterWrite(dialog: HTMLDialogElement, news: string): void {
+  if (dialog.open) return dialog.close()
+  const close = button('Close', () => told.close())
+  const told = openDialog(
+    'The write has passed',
+    html('p', { role: 'status' }, oneLine(news)),
+    html('p', { class: 'buttons' }, close),
+  )
 }
 
 /**
@@ -35,19 +54,24 @@ export function askFirst(
   ...details: readonly Child[]
 ): void {
   const answer = html('p', { role: 'alert', class: 'bad' })
+  const status = html('p', { role: 'status' })
   const yes = button(label, () => void run(), { class: 'danger main' })
   const no = button('Cancel', () => dialog.close(), { autofocus: true })
   const dialog = openDialog(
     title,
     html('p', {}, oneLine(why)),
     ...details,
+    status,
     answer,
     html('p', { class: 'buttons' }, no, yes),
   )
   async function run(): Promise<void> {
     yes.disabled = true
+    answer.textContent = ''
+    showUnderWay(status, no, true)
     const failure = await act().catch(messageOf)
-    if (failure === null) return dialog.close()
+    if (failure === null) return closeAfterWrite(dialog, `You had confirmed "${title}": ${why}`)
+    showUnderWay(status, no, false)
     reopen(dialog)
     answer.textContent = oneLine(failure)
     yes.disabled = false

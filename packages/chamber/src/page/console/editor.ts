@@ -4,7 +4,7 @@ import { messageOf, timeText } from '@paxon/wire'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
 import { mayWrite, type Viewer } from '../../live/team.js'
 import { button, html } from '../elements.js'
-import { askFirst, openDialog } from './dialog.js'
+import { askFirst, closeAfterWrite, openDialog, reopen, showUnderWay } from './dialog.js'
 import { showKeyPast } from './past.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
@@ -34,6 +34,8 @@ class Editor {
   private readonly leaseChoice = html('label', { class: 'choice' }, this.keepsLease, 'Keep the lease')
   private readonly facts = html('p', { class: 'why', 'aria-live': 'polite' })
   private readonly answer = html('div', { role: 'alert', class: 'bad', tabindex: -1 })
+  private readonly status = html('p', { role: 'status' })
+  private readonly cancel = button('Cancel', () => this.dialog.close())
   private readonly save = html('button', { class: 'main' }, 'Save')
 
   constructor(viewer: Viewer, key: string, got: Got | null, draft: string | null) {
@@ -53,10 +55,10 @@ class Editor {
     const buttons = [
       got && isWritable ? button('Delete…', () => this.askDelete(key), { class: 'danger' }) : '',
       got ? button('History', () => this.showPast(key)) : '',
-      button(isWritable ? 'Cancel' : 'Close', () => this.dialog.close()),
+      isWritable ? this.cancel : button('Close', () => this.dialog.close()),
       isWritable ? this.save : '',
     ]
-    const form = html('form', {}, ...fields, this.answer, html('p', { class: 'buttons' }, ...buttons))
+    const form = html('form', {}, ...fields, this.status, this.answer, html('p', { class: 'buttons' }, ...buttons))
     form.onsubmit = (event) => {
       event.preventDefault()
       void this.write()
@@ -94,16 +96,25 @@ class Editor {
     const value = this.value.value.replaceAll('\n', this.lineEnd)
     const ttlMs = this.ttl.value === '' ? undefined : Math.round(1_000 * Number(this.ttl.value))
     const basis = this.keepsLease.checked ? this.basis : { version: this.basis.version }
-    this.save.disabled = true
+    this.showSaving(true)
     try {
-      if ((await changeKey(this.viewer.citizen, key, basis, value, ttlMs)) !== null) return this.dialog.close()
+      const decree = await changeKey(this.viewer.citizen, key, basis, value, ttlMs)
+      if (decree !== null) return closeAfterWrite(this.dialog, `${key} is saved, as version ${decree}.`)
       if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
       else this.showConflict(await this.viewer.citizen.get(key))
     } catch (error) {
       this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : messageOf(error)
     }
-    this.save.disabled = false
+    this.showSaving(false)
+    reopen(this.dialog)
     this.answer.focus()
+  }
+
+  /** Locks the fields during a save, since later typing would not be saved. */
+  private showSaving(isSaving: boolean): void {
+    this.save.disabled = this.value.readOnly = this.name.readOnly = this.ttl.readOnly = isSaving
+    if (isSaving) this.answer.replaceChildren()
+    showUnderWay(this.status, this.cancel, isSaving)
   }
 
   /** Shows a concurrent write, keeping the user's text. Saving keeps failing until the user agrees to overwrite it. */

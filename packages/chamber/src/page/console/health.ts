@@ -1,6 +1,6 @@
 import { STORE_WARN_PERCENT, sizeText, timeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
-import { type Happening, storeOf } from '../../live/history.js'
+import { HAPPENINGS_MAX, type Happening, storeOf } from '../../live/history.js'
 import { countOf } from '../../live/value-texts.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { quotaBar } from './teams.js'
@@ -26,7 +26,8 @@ export function showStore({ priests }: Follower): void {
   )
 }
 
-export function showHappenings(happenings: readonly Happening[], now: number): void {
+/** @param hasHour whether the priests have told this page the events of their last hour */
+export function showHappenings(happenings: readonly Happening[], now: number, hasHour: boolean): void {
   const items = happenings.map(({ at, kind, text, isInitial }) =>
     html(
       'li',
@@ -35,5 +36,11 @@ export function showHappenings(happenings: readonly Happening[], now: number): v
       html('small', {}, isInitial ? 'at page load' : `${timeText(now - at)} ago`),
     ),
   )
-  patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items))
+  const reach =
+    happenings.length >= HAPPENINGS_MAX
+      ? `Only the latest ${HAPPENINGS_MAX} events are shown.`
+      : hasHour
+        ? 'From before this page was opened, it has at most an hour, and only what running priests remember.'
+        : 'Events from before this page was opened are missing.'
+  patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items), remark(reach))
 }

@@ -26,6 +26,8 @@ export class KeysView extends ListView<KeyPage, string> {
    * on whether there is a majority.
    */
   private wanted: Place | null = null
+  /** The key that is being read for the editor. */
+  private opening: string | null = null
 
   constructor(follower: Follower, onChange: () => void) {
     super('keys', follower, onChange)
@@ -113,7 +115,12 @@ export class KeysView extends ListView<KeyPage, string> {
   }
 
   private async openKey(key: string): Promise<void> {
-    this.noteWhileOpen({ key }, await editKey(this.follower, key, this.level))
+    // The page takes clicks until the key is read, so a double click would open two editors.
+    if (this.opening === key) return
+    this.opening = key
+    const dialog = await editKey(this.follower, key, this.level)
+    this.opening = null
+    this.noteWhileOpen({ key }, dialog)
   }
 
   /** Adds the dialog's key to the URL while it is open, so that the link can be shared. */

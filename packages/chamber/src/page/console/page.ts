@@ -271,7 +271,8 @@ class LivePage {
       void this.hour.refresh()
       this.charts.draw(this.hour, follower)
     }
-    showHappenings(follower.history.completedBy(this.hour?.happenings ?? [], this.hour?.timeOf), systemClock.now())
+    const happenings = follower.history.completedBy(this.hour?.happenings ?? [], this.hour?.timeOf)
+    showHappenings(happenings, systemClock.now(), Boolean(this.hour?.told?.lives.length))
     this.writes?.draw()
     if (isAlone && this.use !== null) showBusiest(follower, this.use)
     else this.drawPicture(follower)
@@ -308,7 +309,8 @@ class LivePage {
     const value = html('input', { name: 'value', placeholder: 'value', 'aria-label': 'Value' })
     const answer = html('output', {})
     const form = byId('write')
-    form.replaceChildren(key, value, html('button', {}, 'Write'), answer)
+    const submit = html('button', {}, 'Write')
+    form.replaceChildren(key, value, submit, answer)
     /**
      * The key and version that this form last wrote. The form overwrites only that directly, and opens any other
      * existing key in the editor first.
@@ -323,8 +325,10 @@ class LivePage {
     }
     form.onsubmit = async (event) => {
       event.preventDefault()
+      submit.disabled = true
       answer.value = '…'
       answer.value = await write(key.value, value.value).catch(messageOf)
+      submit.disabled = false
     }
   }
 
