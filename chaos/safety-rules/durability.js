@@ -54,6 +54,11 @@ export const DURABILITY = [
     ],
     test: [GUARANTEES, 'a write survives an old copy'],
   },
+  {
+    name: 'only-president-remembers',
+    edit: ['packages/synod/src/legislator.ts', 'this.reportToFollowers(message.ballot)', ''],
+    test: ['packages/priest/test/old-copy.heavy.test.ts', 'a follower exposes an old copy'],
+  },
   plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
   {
     name: 'replaced-vote-revives',

@@ -93,6 +93,7 @@ alpha receives from gamma: Voted 1:alpha: 1
     expect(transcript).toMatchInlineSnapshot(`
 alpha receives from beta: Beat 2 of 2:beta; passed up to 2
   alpha sends to beta: BeatAnswer 2 of 2:beta, holds up to 1
+  alpha sends to gamma delta epsilon: BeatAnswer 0 of 2:beta, holds up to 1
   alpha sends to beta: PageWanted after 1
 beta receives from alpha: PageWanted after 1
 beta syncs
@@ -165,6 +166,7 @@ alpha syncs
 alpha receives from beta: Beat 2 of 2:beta; passed up to 2
   alpha writes: passed up to 1
   alpha sends to beta: BeatAnswer 2 of 2:beta, holds up to 1
+  alpha sends to gamma delta epsilon: BeatAnswer 0 of 2:beta, holds up to 1
   alpha sends to beta: PageWanted after 1
 alpha syncs
 beta receives from alpha: PageWanted after 1

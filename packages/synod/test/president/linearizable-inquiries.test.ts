@@ -19,6 +19,7 @@ alpha is asked inquiry 2
   alpha sends to beta gamma: Beat 2 of 1:alpha; passed up to 2
 beta receives from alpha: Beat 2 of 1:alpha; passed up to 2
   beta sends to alpha: BeatAnswer 2 of 1:alpha, holds up to 2
+  beta sends to gamma: BeatAnswer 0 of 1:alpha, holds up to 2
   beta carries out 2 x
 alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 2
   inquiry 2 may be answered as of 2
@@ -62,6 +63,7 @@ alpha is asked inquiry 2
 alpha is asked inquiry 3
 beta receives from alpha: Beat 2 of 1:alpha; passed up to 1
   beta sends to alpha: BeatAnswer 2 of 1:alpha, holds up to 1
+  beta sends to gamma: BeatAnswer 0 of 1:alpha, holds up to 1
   beta carries out 1 olive-day
 alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
   alpha sends to beta gamma: Beat 3 of 1:alpha; passed up to 1
@@ -95,6 +97,7 @@ alpha's clock ticks
   alpha sends to beta gamma: Beat 2 of 1:alpha; passed up to 1
 beta receives from alpha: Beat 2 of 1:alpha; passed up to 1
   beta sends to alpha: BeatAnswer 2 of 1:alpha, holds up to 1
+  beta sends to gamma: BeatAnswer 0 of 1:alpha, holds up to 1
   beta carries out 1 olive-day
 alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
   inquiry 1 may be answered as of 1
@@ -136,6 +139,7 @@ alpha receives from beta: LastVote 1:alpha, for 1 on; passed up to 0; no vote
   alpha sends after its sync to itself: Voted 1:alpha: 1
 beta receives from alpha: Beat 2 of 1:alpha; passed up to 1
   beta sends to alpha: BeatAnswer 2 of 1:alpha, holds up to 1
+  beta sends to gamma: BeatAnswer 0 of 1:alpha, holds up to 1
   beta carries out 1 olive-day
 alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
   inquiry 2 may be answered as of 1
@@ -203,6 +207,7 @@ the law of gamma reaches 2
   gamma sends to alpha beta: Beat 2 of 2:gamma; passed up to 2
 beta receives from gamma: Beat 2 of 2:gamma; passed up to 2
   beta sends to gamma: BeatAnswer 2 of 2:gamma, holds up to 2
+  beta sends to alpha: BeatAnswer 0 of 2:gamma, holds up to 2
   beta carries out 2 x
 gamma receives from beta: BeatAnswer 2 of 2:gamma, holds up to 2
   inquiry 2 may be answered as of 2
@@ -351,10 +356,12 @@ gamma's clock ticks
   gamma sends after its sync to alpha delta epsilon: NextBallot 1:gamma, after 3
 beta receives from gamma: Beat 3 of 1:gamma; passed up to 3
   beta sends to gamma: BeatAnswer 3 of 1:gamma, holds up to 3
+  beta sends to alpha delta epsilon: BeatAnswer 0 of 1:gamma, holds up to 3
   beta carries out 3 olive-day
 gamma receives from beta: BeatAnswer 3 of 1:gamma, holds up to 3
 delta receives from gamma: Beat 3 of 1:gamma; passed up to 3
   delta sends to gamma: BeatAnswer 3 of 1:gamma, holds up to 2
+  delta sends to alpha beta epsilon: BeatAnswer 0 of 1:gamma, holds up to 2
   delta sends to gamma: PageWanted after 2
 gamma receives from delta: BeatAnswer 3 of 1:gamma, holds up to 2
 `)
