@@ -25,6 +25,7 @@ export const CHOSEN = {
     'packages/http/test/processes/streams',
     'packages/parliament/test/processes/adopt',
     'packages/parliament/test/processes/backup',
+    'packages/parliament/test/processes/clones',
     'packages/parliament/test/processes/commands-that-run',
     'packages/parliament/test/processes/for-scripts',
     'packages/parliament/test/processes/founding',

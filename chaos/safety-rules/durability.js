@@ -59,6 +59,11 @@ export const DURABILITY = [
     edit: ['packages/synod/src/legislator.ts', 'this.reportToFollowers(message.ballot)', ''],
     test: ['packages/priest/test/old-copy.heavy.test.ts', 'a follower exposes an old copy'],
   },
+  {
+    name: 'clone-starts',
+    edit: ['packages/god/src/find-original.ts', 'member.name === name)?.url', "member.name === '')?.url"],
+    test: ['packages/parliament/test/processes/clones.test.ts', 'clones of running priests do not start'],
+  },
   plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
   {
     name: 'replaced-vote-revives',

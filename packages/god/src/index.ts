@@ -30,6 +30,7 @@ export { type Restored, type RestoreOptions, restore } from './backup/restore.js
 export type { NewIslandOptions } from './backup/write-island.js'
 export * from './chamber-server.js'
 export * from './command-god.js'
+export { findOriginal } from './find-original.js'
 export * from './god.js'
 export * from './island/end-island.js'
 export { hasGod, hasPriestOrCopy } from './island/folders.js'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Access, askPatiently, hasPriestOrCopy, type PriestAnswer } from '@paxon/god'
-import { NodeDisk } from '@paxon/ledger'
+import { type Access, askPatiently, findOriginal, hasPriestOrCopy, type PriestAnswer } from '@paxon/god'
+import { NodeDisk, parliamentIn } from '@paxon/ledger'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError, ROUND_TRIP_MS, says, stretch } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.js'
@@ -58,10 +58,31 @@ export async function waitForPredecessor(place: Neighbours, ms: number): Promise
 }
 
 /**
- * @throws ParliamentError USAGE if another process has this priest's address or name, or the others have another
- * charter or parliament
+ * @throws ParliamentError USAGE if this priest is a clone of a running one, another process has its address or name, or
+ * the others have another charter or parliament
  */
 export async function refuseWrongPlace(place: Neighbours): Promise<void> {
+  // A clone can fail both checks, and the first has the right advice for it.
+  const results = await Promise.allSettled([refuseClone(place), refuseWrongNeighbours(place)])
+  for (const result of results) if (result.status === 'rejected') throw result.reason
+}
+
+async function refuseClone(place: Neighbours): Promise<void> {
+  const { me, folder } = place
+  const disk = new NodeDisk()
+  // A priest that answers from this very folder is no original.
+  if (hasPriestOrCopy(disk, folder)) return
+  // Behind NAT, this priest's present address may be silent at each start, so it gets no extra time.
+  const original = await findOriginal(disk, folder, (url, isOwn) =>
+    askAt(url, place, isOwn && withTls(url) !== me.url ? TWIN_MS : ANSWER_MS),
+  )
+  if (original !== null)
+    throw usage(
+      `${me.name} runs at ${withTls(original)} already, and a second priest with a ledger of that parliament would damage it: for a staging system, make a new parliament from a backup with "parliament restore"; to move ${me.name}, stop it there and then copy its folder to ${folder}`,
+    )
+}
+
+async function refuseWrongNeighbours(place: Neighbours): Promise<void> {
   const { me, isFounder, folder } = place
   const [isTaken, others] = await Promise.all([isAddressTaken(place), askOthers(place)])
   if (isTaken) throw addressTaken(me)
@@ -69,8 +90,9 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
   const known = others
     .flatMap(({ welcome }) => welcome?.priests[me.name] ?? [])
     .filter((url) => withTls(url) !== me.url)
-  const twin = [...others, ...(await Promise.all([...new Set(known)].map((url) => askAt(url, place, TWIN_MS))))].find(
-    (answer) => statusIn(answer)?.name === me.name,
+  const previous = await Promise.all([...new Set(known)].map((url) => askAt(url, place, TWIN_MS)))
+  const twin = [...others, ...previous].find(
+    (answer) => statusIn(answer)?.name === me.name && !isStranger(answer, others, folder),
   )
   if (twin !== undefined)
     throw usage(
@@ -82,6 +104,16 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
   // founder's address. So if this priest has a ledger, it fails only if it is a founder and every other address has
   // another charter.
   if ((isFounder && errors.length === others.length) || isEmpty(folder)) throw errors[0]
+}
+
+/**
+ * Whether the answer is from another parliament, while this priest's own answers too. The other one has then only taken
+ * over an address, and may well use the same names.
+ */
+function isStranger({ welcome }: PriestAnswer, others: readonly PriestAnswer[], folder: string): boolean {
+  const own = parliamentIn(new NodeDisk(), folder)
+  if (own === null || (welcome?.parliament ?? own) === own) return false
+  return others.some((other) => other.welcome?.parliament === own)
 }
 
 /** @returns null unless the answer shows that the priest there was not started with this charter */
