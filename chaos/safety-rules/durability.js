@@ -64,6 +64,15 @@ export const DURABILITY = [
     edit: ['packages/god/src/find-original.ts', 'member.name === name)?.url', "member.name === '')?.url"],
     test: ['packages/parliament/test/processes/clones.test.ts', 'clones of running priests do not start'],
   },
+  {
+    name: 'unread-sole-seat',
+    edit: [
+      'packages/synod/src/membership/roll-change.ts',
+      "state === 'intact' ? readiness : { ...readiness, state }",
+      'readiness',
+    ],
+    test: ['packages/priest/test/roll/sole-seat.heavy.test.ts', 'is not left alone with a damaged ledger'],
+  },
   plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
   {
     name: 'replaced-vote-revives',

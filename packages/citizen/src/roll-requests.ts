@@ -275,6 +275,7 @@ function waitsFor(roll: Answered): string | null {
   const unready = roll.unready.filter(({ name }) => roll.wanted.includes(name))
   const textOf = (some: typeof unready) => some.map(({ name, why }) => `${name} ${why}`)
   if (!roll.isSettled) return ['the new roll has yet to get all decrees of the old one', ...textOf(unready)].join('; ')
+  if (roll.wanted.length === 1 && unready.length === 1) return textOf(unready).join()
   if (2 * unready.length >= roll.wanted.length && unready.some(({ name }) => hasSeat(roll, name)))
     return ['the new roll would have no majority', ...textOf(unready)].join('; ')
   const newcomers = textOf(unready.filter(({ name }) => !hasSeat(roll, name)))

@@ -3,7 +3,7 @@ import { DiskPace } from './disk-pace.js'
 import { type Effects, type Notice, noEffects } from './effects.js'
 import { ElectionTime } from './election/election-backoff.js'
 import { invariant } from './invariant.js'
-import type { RollPlan, Rolls } from './membership/rolls-in-force.js'
+import type { ReadBack, RollPlan, Rolls } from './membership/rolls-in-force.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Birth, Identity, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
@@ -25,6 +25,8 @@ export class LegislatorContext {
   readonly bounds: Bounds
   readonly recentDecrees: RecentDecrees
   readonly transitOf: TransitOf
+  /** Reports on reading back for the change of the roll that decree `changedAt` has requested. */
+  readonly readBackOf: (changedAt: number) => ReadBack
   readonly diskPace: DiskPace
   /** Whether this priest should preside only if no other can. */
   readonly isLastResort: boolean
@@ -79,10 +81,12 @@ export class LegislatorContext {
     nextBal: Ballot | null
     batch: number
     transitOf?: TransitOf | undefined
+    readBackOf?: ((changedAt: number) => ReadBack) | undefined
     isLastResort?: boolean | undefined
   }) {
     this.isLastResort = options.isLastResort === true
     this.transitOf = options.transitOf ?? (() => NOTHING_IN_TRANSIT)
+    this.readBackOf = options.readBackOf ?? (() => 'intact')
     this.me = options.me
     this.rolls = options.rolls
     this.electionTime = new ElectionTime(options.timing)

@@ -117,6 +117,11 @@ export interface Beat {
    * old copy.
    */
   readonly batch: number
+  /**
+   * Sent while a change of the roll waits to leave one seat: the decree that requested the change. The answer says
+   * whether the receiver has yet to read its state back.
+   */
+  readonly readBackFor?: number
 }
 
 export interface BeatAnswer {
@@ -157,6 +162,12 @@ export interface BeatAnswer {
   readonly canRelieve?: boolean
   /** The sender should preside only if no other priest can. */
   readonly isLastResort?: boolean
+  /**
+   * The heartbeat had `readBackFor`, and the sender is still reading its state back, or has found it damaged. A release
+   * that does not read back sends neither, and so is not waited for.
+   */
+  readonly isReading?: boolean
+  readonly isDamaged?: boolean
 }
 
 /**
@@ -203,10 +214,12 @@ export interface SeatWanted {
   readonly heldTo: number
   /** The last decree that the sender's law has applied. */
   readonly lawAt?: number
-  /** `beat`, `answers` and `hasRoom` mean the same as in {@link BeatAnswer}. */
+  /** These mean the same as in {@link BeatAnswer}. */
   readonly beat?: number
   readonly answers?: boolean
   readonly hasRoom?: boolean
+  readonly isReading?: boolean
+  readonly isDamaged?: boolean
 }
 
 /**

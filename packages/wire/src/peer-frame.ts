@@ -50,7 +50,7 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
   Success: { ballot, upTo: whole },
   Refused: { ballot, of: refused, promised: ballot, hears: flag },
   Failed: { ballot },
-  Beat: { ballot, beat: whole, majority: flag, upTo: whole, batch: whole },
+  Beat: { ballot, beat: whole, majority: flag, upTo: whole, batch: whole, readBackFor: optionalWhole },
   BeatAnswer: {
     ballot,
     beat: whole,
@@ -66,6 +66,8 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     syncMs: optionalWhole,
     canRelieve: optionalFlag,
     isLastResort: optionalFlag,
+    isReading: optionalFlag,
+    isDamaged: optionalFlag,
   },
   Ask: { round: whole, heldTo: whole },
   AskAnswer: {
@@ -84,6 +86,8 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     beat: optionalWhole,
     answers: optionalFlag,
     hasRoom: optionalFlag,
+    isReading: optionalFlag,
+    isDamaged: optionalFlag,
   },
   Page: { passedTo: whole, ...run },
 }

@@ -71,6 +71,7 @@ export class Heartbeats {
     const { inHand } = this.president
     if (inHand?.status !== 'presiding') return
     inHand.lastBeat += 1
+    const { readBackFor } = inHand.rollChanger
     this.context.sendToAll({
       type: 'Beat',
       ballot: inHand.ballot,
@@ -78,6 +79,7 @@ export class Heartbeats {
       majority: this.hasMajority(),
       upTo: announcePassedTo(inHand, this.log),
       batch: this.context.batch,
+      ...(readBackFor === null ? {} : { readBackFor }),
     })
   }
 
@@ -86,6 +88,7 @@ export class Heartbeats {
     if (inHand === null || !sameBallot(message.ballot, inHand.ballot)) return
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
     inHand.progress.onPace(from.name, message)
+    inHand.rollChanger.readBackReported(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
     // `beat` 0 marks an answer to no heartbeat. With `isWatched`, it means that a citizen is waiting at that follower,

@@ -1,9 +1,10 @@
 import type { Decree } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { SeatWanted } from '../messages.js'
+import type { BeatAnswer, SeatWanted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import type { Readiness, ReplicaProgress } from '../president/replica-progress.js'
+import type { ReadBack } from './rolls-in-force.js'
 
 /**
  * A step of a roll change, proposed by the president. `enrol` installs the new roll, and `settle` declares the old one
@@ -42,6 +43,8 @@ export class RollChanger {
    * twice.
    */
   private proposedAfter = 0
+  /** What the priest that is to have the only seat has said in its answer to heartbeat `beat`. */
+  private readBack: { readonly beat: number; readonly state: ReadBack } = { beat: 0, state: 'intact' }
 
   constructor(context: LegislatorContext, progress: ReplicaProgress) {
     this.context = context
@@ -59,8 +62,33 @@ export class RollChanger {
     this.newcomers.set(who.name, { who, at: now, beat, state, lag: Math.max(0, passedTo - (lawAt ?? heldTo)) })
   }
 
-  /** Reports whether a priest is ready to serve on the requested roll, and if not, why. */
+  /** The decree that has requested a waiting change to a roll of one seat; null if there is none. */
+  get readBackFor(): number | null {
+    const { plan, rolls } = this.context
+    if (plan?.wanted.length !== 1) return null
+    return rolls.latest.roll.seats.every(({ name }) => name === plan.wanted[0]) ? null : plan.changedAt
+  }
+
+  /** Records what an answer to a heartbeat says about reading back. */
+  readBackReported(name: Name, answer: Pick<SeatWanted | BeatAnswer, 'beat' | 'isReading' | 'isDamaged'>): void {
+    const { beat = 0, isReading, isDamaged } = answer
+    if (beat <= this.readBack.beat || name !== this.context.plan?.wanted[0]) return
+    this.readBack = { beat, state: isDamaged ? 'damaged' : isReading ? 'reading' : 'intact' }
+  }
+
+  /**
+   * Reports whether a priest is ready to serve on the requested roll, and if not, why. A priest that is to have the
+   * only seat must also have read its state back, since no other ledger will be left to repair it.
+   */
   readinessOf(name: Name, passedTo: number): Readiness {
+    const { context, readBackFor } = this
+    const readiness = this.fitnessOf(name, passedTo)
+    if (readBackFor === null || name !== context.plan?.wanted[0] || readiness.state !== 'ready') return readiness
+    const state = name === context.me.name ? context.readBackOf(readBackFor) : this.readBack.state
+    return state === 'intact' ? readiness : { ...readiness, state }
+  }
+
+  private fitnessOf(name: Name, passedTo: number): Readiness {
     const { rolls, now, timing } = this.context
     const seat = rolls.latest.roll.named(name)
     if (seat !== undefined) return this.progress.readinessOf(seat, passedTo)

@@ -235,3 +235,6 @@ export interface RollPlan {
   /** False from a roll change until the `settle` decree declares that the old roll's priests are no longer needed. */
   readonly isSettled: boolean
 }
+
+/** How far a priest has got with reading its state back from its disk, before it is left with the only seat. */
+export type ReadBack = 'reading' | 'damaged' | 'intact'
