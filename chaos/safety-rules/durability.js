@@ -56,22 +56,17 @@ export const DURABILITY = [
   },
   {
     name: 'only-president-remembers',
-    edit: ['packages/synod/src/legislator.ts', 'this.reportToFollowers(message.ballot)', ''],
+    edit: [
+      'packages/synod/src/legislator.ts',
+      'if (name !== ballot.by.name) this.answerBeat(name, ballot, 0)',
+      'void name',
+    ],
     test: ['packages/priest/test/old-copy.heavy.test.ts', 'a follower exposes an old copy'],
   },
   {
     name: 'clone-starts',
     edit: ['packages/god/src/find-original.ts', 'member.name === name)?.url', "member.name === '')?.url"],
     test: ['packages/parliament/test/processes/clones.test.ts', 'clones of running priests do not start'],
-  },
-  {
-    name: 'unread-sole-seat',
-    edit: [
-      'packages/synod/src/membership/roll-change.ts',
-      "state === 'intact' ? readiness : { ...readiness, state }",
-      'readiness',
-    ],
-    test: ['packages/priest/test/roll/sole-seat.heavy.test.ts', 'is not left alone with a damaged ledger'],
   },
   plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
   {
@@ -92,5 +87,14 @@ export const DURABILITY = [
       '',
     ],
     test: ['packages/priest/test/roll/change.heavy.test.ts', 'a change ends only when a majority'],
+  },
+  {
+    name: 'unread-sole-seat',
+    edit: [
+      'packages/synod/src/membership/roll-change.ts',
+      "state === 'intact' ? readiness : { ...readiness, state }",
+      'readiness',
+    ],
+    test: ['packages/priest/test/roll/sole-seat.heavy.test.ts', 'is not left alone with a damaged ledger'],
   },
 ]
