@@ -12,3 +12,4 @@ export {
   parseLine,
   type RollLine,
 } from './messagebook/read-book.js'
+export { startOf } from './text.js'

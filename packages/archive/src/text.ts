@@ -1,4 +1,4 @@
-import { startOf, withoutControls } from '@paxon/law'
+import { withoutControls } from '@paxon/law'
 
 /**
  * Matches each place where a spreadsheet could begin a cell with a formula. One that splits at semicolons or tabs
@@ -26,3 +26,13 @@ export function onOneLine(text: string): string {
   const shown = withoutControls(startOf(text, SHOWN_MAX))
   return text.length > SHOWN_MAX ? `${shown}… (${text.length} characters)` : shown
 }
+
+/** Returns the start of a text, of at most `max` code units, without cutting an emoji or an accented letter in half. */
+export function startOf(text: string, max: number): string {
+  if (text.length <= max) return text
+  graphemes ??= new Intl.Segmenter()
+  return text.slice(0, graphemes.segment(text.slice(0, max + 2)).containing(max)?.index)
+}
+
+/** Created at its first use, since that takes some milliseconds. */
+let graphemes: Intl.Segmenter | undefined

@@ -24,16 +24,6 @@ const escaped = (character: string): string =>
 export const withoutControls = (text: string, kept = ''): string =>
   text.replace(HIDDEN, (found) => (kept.includes(found) || found.startsWith('🏴') ? found : escaped(found)))
 
-/** Returns the start of a text, of at most `max` code units, without cutting an emoji or an accented letter in half. */
-export function startOf(text: string, max: number): string {
-  if (text.length <= max) return text
-  graphemes ??= new Intl.Segmenter()
-  return text.slice(0, graphemes.segment(text.slice(0, max + 2)).containing(max)?.index)
-}
-
-/** Created at its first use, since that takes some milliseconds. */
-let graphemes: Intl.Segmenter | undefined
-
 /**
  * Escapes the three Unicode line breaks that JSON allows within strings. Node's `readline` or Python's `splitlines`
  * would split a line at them.

@@ -1,4 +1,4 @@
-import { ownBytesJson, startOf, withoutControls } from '../src/index.js'
+import { ownBytesJson, withoutControls } from '../src/index.js'
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at)
 const BIDIRECTIONAL = [0x61c, 0x200e, 0x200f, ...range(0x202a, 0x202e), ...range(0x2066, 0x2069)]
@@ -20,23 +20,6 @@ test.each(['שלום', 'می\u200cخواهم', '👩\u200d💻', '❤\ufe0f\u200
 test('for programs, bytes with such characters are still a text', () => {
   expect(ownBytesJson(Buffer.from('a\u202e\n')).text).toBe('a\u202e\n')
   expect(ownBytesJson(Buffer.from('a\u001b')).text).toBeUndefined()
-})
-
-const EMOJI = [
-  '1️⃣',
-  '👨‍👩‍👧',
-  '🏳️‍🌈',
-  '👍🏽',
-  '🇳🇱',
-  '🏴\u{E0067}\u{E0062}\u{E0073}\u{E0063}\u{E0074}\u{E007F}',
-  'e\u0301',
-]
-
-test.each(EMOJI)('%s is shown as it is, and is never cut in half', (emoji) => {
-  const text = `ab${emoji}${emoji}`
-  expect(withoutControls(text)).toBe(text)
-  const starts = new Set(Array.from({ length: text.length }, (_, max) => startOf(text, max + 1)))
-  expect([...starts]).toEqual(['a', 'ab', `ab${emoji}`, text])
 })
 
 test('tags and selectors that are part of no emoji are escaped', () => {

@@ -1,4 +1,5 @@
-import { startOf, withoutControls } from '@paxon/law'
+import { startOf } from '@paxon/archive'
+import { withoutControls } from '@paxon/law'
 
 /**
  * Sanitizes user-supplied text for inline display. A line break could fake a separate row, and a bidi control could

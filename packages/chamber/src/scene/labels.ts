@@ -1,3 +1,5 @@
+import { startOf } from '@paxon/archive'
+
 const GREEK = 'αβγδεζηθικλμνξοπρστυφχψω'
 const GREEK_NAMES =
   'alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho sigma tau upsilon phi chi psi omega'.split(
@@ -28,9 +30,8 @@ export function listed(names: Iterable<string>): string {
 /** Cuts a text that does not fit and ends it with an ellipsis, because SVG has no `text-overflow`. */
 export function shortened(text: string, fits: (text: string) => boolean): string {
   if (fits(text)) return text
-  const letters = Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment)
-  const cutAt = (count: number) => `${letters.slice(0, count).join('').trimEnd()}…`
-  let [fitting, tooMany] = [0, letters.length]
+  const cutAt = (count: number) => `${startOf(text, count).trimEnd()}…`
+  let [fitting, tooMany] = [0, text.length]
   while (tooMany - fitting > 1) {
     const count = (fitting + tooMany) >> 1
     if (fits(cutAt(count))) fitting = count

@@ -6,7 +6,6 @@ import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.
 import { drawer, type Host, hex, PORT } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { RollIsland } from '../../../../testing/priest/roll-island.js'
-import { REPLACED } from '../../../priest/src/succession.js'
 import { type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.js'
 
 /** What a restored or refounded parliament has to do with the old one: its priests, and its accounts' secrets. */
@@ -72,6 +71,8 @@ async function stopped() {
   return { island, alpha, beta, gamma, file, desk: new Desk(island) }
 }
 
+/** The reason with which a successor rejects an old priest. Other releases must go on recognising it. */
+const REPLACED = 'this parliament has been replaced'
 const REPLACED_BY_ALPHA = { code: 'USAGE', message: expect.stringMatching(/has been replaced.*alpha now runs/) }
 
 describe('old priests that return', () => {
@@ -151,10 +152,7 @@ describe('old priests that return', () => {
     await desk.refound([alpha], { priests: ['alpha'] })
     desk.install(alpha)
     void alpha.start({ god: ['ws://nobody:1'] })
-    await island.until(
-      () => [beta, gamma].every(({ log }) => log.some((line) => line.includes(REPLACED.reason))),
-      30_000,
-    )
+    await island.until(() => [beta, gamma].every(({ log }) => log.some((line) => line.includes(REPLACED))), 30_000)
     await island.pass(100)
     expect([beta.end, gamma.end]).toEqual([null, null])
   })
@@ -165,7 +163,7 @@ describe('old priests that return', () => {
     new MemoryNetwork(island.hub, 'stranger').dial(
       { url: `ws://beta:${PORT}`, door: 'peer', timeoutMs: 1_000 },
       (connection) => {
-        connection?.close(CLOSE.WRONG_PARLIAMENT, REPLACED.reason)
+        connection?.close(CLOSE.WRONG_PARLIAMENT, REPLACED)
         hasClosed = connection !== null
       },
     )
