@@ -4,4 +4,4 @@
  * @returns {string[][]} for each ballot, the priests that have voted in it
  */
 export const votersIn = (output) =>
-  (output.match(/^\d+:\w+ {2}.*$/gm) ?? []).map((ballot) => ballot.match(/(?<=[[(])\w+/g) ?? [])
+  (output.match(/^\d+:[\w.]+ {2}.*$/gm) ?? []).map((ballot) => ballot.match(/(?<=[[(])\w+/g) ?? [])
