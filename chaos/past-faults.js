@@ -525,7 +525,7 @@ export const PAST_FAULTS = [
     name: 'exit-before-signal',
     fix: '40078906',
     harm: 'loses data',
-    edit: ['packages/parliament/src/commands/watch.ts', 'exit !== 0 && repeats', 'false'],
+    edit: ['packages/parliament/src/commands/watch.ts', 'exit !== 0 && repeats', 'exit < 0 && repeats'],
     test: ['packages/parliament/test/processes/for-scripts.test.ts', 'just after the command has ended'],
   },
   // A quiet HTTP stream wrote a wrong event after its priest had found the fault, and never withdrew it.
