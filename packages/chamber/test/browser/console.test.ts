@@ -529,7 +529,7 @@ inWholeBrowser(
       await press('Folder history')
       await shows('.past li:first-child', '121 deleted')
       await press('Undo…')
-      await shows('.past', 'changes 120 keys in 2 decrees')
+      await shows('.past', 'changes 120 keys in one decree')
       await shows('.past li', 'old/flags/brief had a lease or a TTL')
       await expectUsable()
       await citizen.put('old/flags/0', 'theirs')
