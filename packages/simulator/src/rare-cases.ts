@@ -24,6 +24,7 @@ export const RARE_CASES = [
   'a decree is split between batches of consume',
   'a consumer resumes within a split decree',
   'a consumer has a gap',
+  'a rebuild is interrupted after a write',
   'a mirror starts over after a deletion',
   'an update sees a value that is never committed',
   'atomically runs its function again',

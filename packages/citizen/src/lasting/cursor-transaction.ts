@@ -49,7 +49,7 @@ export class CursorTransaction {
   /** Whether the transaction failed because the handler threw, possibly from a call that it made. */
   hasThrown = false
   /** Whether a commit was sent and got no answer. */
-  mayHavePassed = false
+  #mayHavePassed = false
   readonly #term: Term
   readonly #cursor: string
   #leaveTurn = () => {}
@@ -201,7 +201,7 @@ export class CursorTransaction {
     const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
     const { ok } = await transact(parts.calls, request, this.#contender?.forWrite(limits) ?? limits).catch(
       (error: ParliamentError) => {
-        this.mayHavePassed ||= error.outcome === 'unknown'
+        this.#mayHavePassed ||= error.outcome === 'unknown'
         throw error
       },
     )
@@ -214,7 +214,7 @@ export class CursorTransaction {
       // committing the same batch.
       return lockLostError(lock)
     }
-    if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
+    if (this.#mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 

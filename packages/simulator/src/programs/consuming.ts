@@ -10,6 +10,10 @@ import { ORDERS, tolerating, writeOnce } from './writing.js'
 const NAME = 'consumer'
 /** Each batch reads and writes this key, like a running total. */
 const SUM = 'sum'
+/** The consumer's result: the number of orders. Each is put once, so a change that counts twice or never shows. */
+const COUNT = 'count'
+/** The probabilities that an operator asks for a rebuild during a call, and that a program ends at a step of one. */
+const [REBUILD_SHARE, INTERRUPT_SHARE] = [0.4, 0.15]
 const KEYS = { prefix: ORDERS }
 /**
  * One decree's changes may be split over several batches. This is the probability that a program exits during any but
@@ -28,7 +32,10 @@ type OnGap = NonNullable<ConsumeOptions['onGap']>
 /** Returns the key that a handler writes to mark a change as handled. */
 const markOf = ({ version, key }: KeyChange): string => `handled/${version}/${key.slice(ORDERS.length)}`
 
-/** The instances of one consumer. Together they must commit each change once, and in order. */
+const growthBy = (changes: readonly KeyChange[]): number =>
+  changes.reduce((sum, { value }) => sum + (value === null ? -1 : 1), 0)
+
+/** The instances of one consumer. Together they must commit each change once, in order, and keep `COUNT` right. */
 export class Consumers {
   /** The decree numbers up to which `onGap` was told that changes were skipped. */
   private readonly gaps: number[] = []
@@ -36,6 +43,8 @@ export class Consumers {
   private upTo = 0
   /** The number of calls begun before the first instance was ready. */
   private readyAfter = Number.POSITIVE_INFINITY
+  /** Whether an operator has asked for a rebuild, so that a gap needs no lost history. */
+  private isRebuildAsked = false
 
   /** Starts one instance in `program`, and returns the check that it has caught up. */
   consume(program: Program, chance: Chance): Goal {
@@ -59,11 +68,12 @@ export class Consumers {
       })
       instance.consuming = consuming
       if (chance.happens(0.7)) void this.writeWhenReady(program, chance, consuming)
+      void this.askForRebuild(program, chance.split(call.tag))
       return consuming
     }
     const call = await program.call('consume', consume, { lasts: true })
     const { error } = call
-    checkGone(program, call)
+    if (!this.isRebuildAsked) checkGone(program, call)
     if (error === undefined && !program.isEnding && !instance.isEnding) program.wrong(call, 'it has ended by itself')
     if (error === undefined || error instanceof GapError) return
     if (error instanceof ParliamentError && error.code === 'STATE_GONE' && !hasOnGap) return
@@ -78,13 +88,41 @@ export class Consumers {
     if (!program.isEnding) await writeOnce(program, chance)
   }
 
+  /** Sometimes stores the duty to rebuild without the lock and at any moment, as a priest's correction does. */
+  private async askForRebuild(program: Program, chance: Chance): Promise<void> {
+    if (!chance.happens(REBUILD_SHARE)) return
+    await program.wait(chance.logBetween(300, 5_000))
+    if (program.isEnding || program.scene.isCalm) return
+    await program.call('ask for a rebuild', async () => {
+      const { value } = await program.citizen.get(NAME)
+      if (value === null) return
+      this.isRebuildAsked = true
+      await program.citizen.put(NAME, value.replace(/\..*/, '.state'))
+    })
+  }
+
+  /** Rebuilds `COUNT` in two writes, and may stall, throw or end its program before, between and after them. */
   private async onGap(program: Program, chance: Chance, call: Call, ...[{ decree, entries }, lock]: Parameters<OnGap>) {
     program.note(`${call.tag} has a gap up to decree ${decree}`)
-    program.reaches('a consumer has a gap')
-    if (program.scene.hasWholeHistory) program.wrong(call, 'it has a gap, and no history has one')
+    if (!this.isRebuildAsked) program.reaches('a consumer has a gap')
+    if (!this.isRebuildAsked && program.scene.hasWholeHistory)
+      program.wrong(call, 'it has a gap, and no history has one')
     const state = new Map(entries.map(({ key, value }) => [key, value]))
     program.check(call, (replay) => (replay.hadState(decree, KEYS, state) ? null : 'onGap got a wrong state'))
-    await program.stumble(chance, lock.signal).catch(() => Promise.reject(new GapError('a planned failure')))
+    let [hasWritten, hasFinished] = [false, false]
+    program.reaches('a rebuild is interrupted after a write', () => hasWritten && !hasFinished)
+    const mayFail = async () => {
+      // With a delay, the program also ends during the next write, or during the commit that clears the duty.
+      if (chance.happens(INTERRUPT_SHARE)) void program.wait(chance.logBetween(0.01, 100)).then(program.endEarly)
+      await program.stumble(chance, lock.signal).catch(() => Promise.reject(new GapError('a planned failure')))
+    }
+    for (const count of [0, entries.length]) {
+      await mayFail()
+      await program.citizen.put(COUNT, `${count}`, { lock })
+      hasWritten = true
+    }
+    await mayFail()
+    hasFinished = true
     this.gaps.push(decree)
   }
 
@@ -107,8 +145,29 @@ export class Consumers {
       const next = handled.find((each) => each.version > version)?.version ?? Number.POSITIVE_INFINITY
       if (!this.gaps.some((gap) => gap >= version && gap < next)) return `the consumer has skipped ${what}`
     }
-    return null
+    return objectionToCount(replay)
   }
+}
+
+/** Checks after each write of the cursor or of `COUNT` that the two fit, unless the cursor holds the duty to rebuild. */
+function objectionToCount(replay: Replay): string | null {
+  const [orders, cursors] = [replay.changesOf(KEYS), replay.changesOf({ key: NAME })]
+  const countAt = (text: string | null) => {
+    const [cursor, more = 0] = text?.split('+') ?? []
+    const decree = placeOf(cursor)?.decree ?? null
+    if (decree === null) return null
+    return growthBy(orders.slice(0, orders.findLastIndex(({ version }) => version <= decree) + 1 + Number(more)))
+  }
+  // Until its first rebuild, the consumer does not count the orders from before its start.
+  const before = countAt(cursors[0]?.value ?? null) ?? 0
+  const firstDuty = cursors.find(({ value }) => value?.endsWith('.state'))?.version ?? Number.POSITIVE_INFINITY
+  for (const { version } of [...cursors, ...replay.changesOf({ key: COUNT })]) {
+    const [cursor, count] = [replay.valueAfter(version, NAME), Number(replay.valueAfter(version, COUNT))]
+    const all = countAt(cursor)
+    const right = all === null ? count : all - (version < firstDuty ? before : 0)
+    if (count !== right) return `after decree ${version} the consumer at ${cursor} counts ${count} orders, not ${right}`
+  }
+  return null
 }
 
 /** What `onGap` throws. */
@@ -203,7 +262,8 @@ class Instance {
     program.note(`${attempt.value} handles ${changes.length} changes from decree ${changes[0]?.version}`)
     program.check(call, (replay) => objectionToBatch(replay, changes) ?? attempt.objection(replay))
     if (changes.length > (this.maxBatch ?? changes.length)) program.wrong(call, 'a batch is larger than maxBatch')
-    await guarded(() => attempt.get(tx, SUM))
+    const count = async () => tx.put(COUNT, `${Number((await tx.get(COUNT)).value) + growthBy(changes)}`)
+    await guarded(() => Promise.all([attempt.get(tx, SUM), count()]))
     await guarded(() => attempt.put(tx, SUM))
     for (const [at, change] of changes.entries()) {
       if (change.version % this.badEvery === 0) throw new OwnError('a bad change')

@@ -101,6 +101,27 @@ describe('a planted bug is found:', () => {
     expect(await firstComplaint(only({ jobs: ['write', 'consume'] }))).toMatch(/handled again without a reason/)
   })
 
+  test('consume moves its cursor back when onGap has thrown', async () => {
+    const { consume } = Citizen.prototype
+    jest.spyOn(Citizen.prototype, 'consume').mockImplementation(function (this: Citizen, name, what, handle, options) {
+      const moveBack = async (error: unknown) => {
+        let last = ''
+        for await (const { value } of this.history({ key: name })) if (!value?.endsWith('.state')) last = `${value}`
+        await this.put(name, last)
+        throw error
+      }
+      const onGap = options?.onGap
+      return consume.call(this, name, what, handle, {
+        ...options,
+        onGap: onGap && ((...given) => Promise.resolve(onGap(...given)).catch(moveBack)),
+      })
+    })
+    const flaws = { ...CAREFUL, throws: 0.3 }
+    expect(await firstComplaint(only({ jobs: ['write', 'consume'], flaws }, {}, 6_000))).toMatch(
+      /counts \S+ orders, not/,
+    )
+  })
+
   test('consume is ready before it has read its start', async () => {
     const { consume } = Citizen.prototype
     jest.spyOn(Citizen.prototype, 'consume').mockImplementation(function (this: Citizen, ...given) {
