@@ -460,7 +460,7 @@ export const PAST_FAULTS = [
     edit: ['packages/priest/src/requests/clients.ts', 'lease - store.applied <= LEASES_AHEAD_MAX', 'true'],
     test: ['packages/priest/test/requests/clients.test.ts', 'do not hide the holder'],
   },
-  // A program that embedded its priest did not fence a write of unknown outcome.
+  // A program that embedded its priest did not void a write of unknown outcome.
   {
     name: 'unfenced-embedded',
     fix: '35ae4e91',

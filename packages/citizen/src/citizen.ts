@@ -5,7 +5,6 @@ import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire
 import { accountLimitsOf, accountsOf } from './accounts/account-calls.js'
 import type { Accounts } from './accounts/accounts.js'
 import type { Caller } from './calls/caller.js'
-import type { LawClient } from './calls/law-client.js'
 import { callsOnce, type Once } from './calls/once.js'
 import { closedError } from './errors.js'
 import { type HandedWrites, writesThrough } from './handed-writes.js'
@@ -16,6 +15,7 @@ import type { Tx } from './keys/attempt.js'
 import { type ExpireOptions, expire } from './keys/expire.js'
 import type { WriteOptions } from './keys/fence.js'
 import { deleteKey, get } from './keys/get-and-delete.js'
+import type { Lease } from './keys/lease.js'
 import {
   type Entry,
   type KeyEntry,
@@ -45,7 +45,7 @@ import {
   put,
   type Swapped,
 } from './keys/put-cas-increment.js'
-import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
+import type { Deleted, Got, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
 import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.js'
 import { unchanged } from './keys/write.js'
@@ -54,10 +54,11 @@ import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.
 import { type LeadOptions, lead } from './lasting/lead.js'
 import { type Registration, register } from './lasting/register.js'
 import type { LastingOptions } from './lasting/retry-loop.js'
+import type { LawClient } from './law-client.js'
 import type { HandedLeases, Writing } from './locks/handed-leases.js'
 import type { HeldLock } from './locks/held-lock.js'
 import type { Leader } from './locks/leaders.js'
-import { type Lease, type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
+import { type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
 import type { LockOptions } from './locks/lock-option-checks.js'
 import {
   type Freed,
@@ -78,6 +79,7 @@ import {
   underLocks,
   type Work,
 } from './locks/work-under-locks.js'
+import type { Watched } from './options.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -89,13 +91,14 @@ import {
   type UrlOptions,
 } from './options.js'
 import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
+import { type Inquired, inquire, type Proposed, propose } from './raw-calls.js'
 import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
 import { settleable } from './signals.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
 import { type WaitForOptions, waitFor } from './watches/wait-for.js'
-import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
+import type { LockEvent, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
 import { yielding, yieldingItems } from './yielding.js'
 
@@ -707,7 +710,7 @@ export class Citizen implements Record<StepName, unknown> {
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
-    return this.#calls.propose(body, options)
+    return propose(this.#calls, body, options)
   }
 
   /**
@@ -717,7 +720,7 @@ export class Citizen implements Record<StepName, unknown> {
    * @example const { answer } = await citizen.inquire(new TextEncoder().encode('{"account":"ada"}'))
    */
   inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
-    return this.#calls.inquire(question, options)
+    return inquire(this.#calls, question, options)
   }
 
   /**

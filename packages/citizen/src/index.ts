@@ -12,17 +12,17 @@
  *    that its decree may have passed or may still pass.
  * 4. Finish with `await using`, which also releases locks and leases, or with `close`, which leaves them to expire.
  *
- * The folders, from the lowest layer up:
+ * The folders, from the lowest layer up. Each imports only from lower ones, as packages/floors.json declares:
  *
  * - connection/ chooses a priest, reconnects, and detects outages.
  * - calls/ takes one request to its result: sessions, the send queue, retries.
+ * - accounts/ manages accounts and their secrets.
  * - keys/ has reads, writes, transactions, and the optimistic retry loops of `update` and `atomically`.
  * - watches/ has watches, mirrors, and reads of the history.
  * - locks/ has locks, lease renewal, and `runOnce`.
  * - lasting/ has `lead`, `register` and `consume`, which keep running through outages.
  * - json/ has typed keys, validated by a schema.
  * - plans/ computes and writes bulk changes for `import --sync`, `undo` and the console.
- * - accounts/ manages accounts and their secrets.
  *
  * Read citizen.ts first (the API), then parts.ts (how it is assembled). Then follow a `put` through keys/write.ts,
  * calls/caller.ts, calls/sending-and-retries.ts and connection/link.ts. Timeouts and limits are in
@@ -58,7 +58,6 @@ export type {
 export { askClients } from './ask-clients.js'
 export type { CallEvent } from './calls/call-events.js'
 export type { Stored } from './calls/law-calls.js'
-export type { LawClient, RemoteFunctions } from './calls/law-client.js'
 export type { Once } from './calls/once.js'
 export * from './citizen.js'
 export { addressesFrom } from './connection/addresses.js'
@@ -73,11 +72,13 @@ export type { AtomicallyOptions } from './keys/atomically.js'
 export type { Tx, TxPutOptions } from './keys/attempt.js'
 export type { ExpireOptions } from './keys/expire.js'
 export type { WriteOptions } from './keys/fence.js'
+export type { Lease } from './keys/lease.js'
 export type { Entry, KeyEntry, KeyRange, ListOptions, Page, PageOptions } from './keys/list.js'
 export type { MemoryLimited, PrefixLimited } from './keys/memory-limit.js'
+export { type NotingOptions, OWN_WRITES, OwnWrites, type Span } from './keys/own-writes.js'
 export type { PrefixDeleted, PutAll, PutAllOptions } from './keys/put-all-and-delete-prefix.js'
 export type { CasChange, Incremented, IncrementOptions, Swapped } from './keys/put-cas-increment.js'
-export type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
+export type { Deleted, Got, Put } from './keys/results.js'
 export type { StepResult, StepResults, Transacted, TransactRequest, TransactStep } from './keys/transactions.js'
 export type { Updated, UpdateOptions } from './keys/updates.js'
 export type { KeyTtl, PutOptions } from './keys/write-options.js'
@@ -85,26 +86,27 @@ export type { ConsumeOptions, Consuming } from './lasting/consume.js'
 export type { LeadOptions } from './lasting/lead.js'
 export type { Registration } from './lasting/register.js'
 export type { LastingOptions } from './lasting/retry-loop.js'
+export type { LawClient, RemoteFunctions } from './law-client.js'
 export type { HeldLock } from './locks/held-lock.js'
 export { leaseAgeMs } from './locks/held-lock.js'
 export type { Leader } from './locks/leaders.js'
-export type { Lease, LeaseOptions } from './locks/lease-renewer.js'
+export type { LeaseOptions } from './locks/lease-renewer.js'
 export type { LockMode, LockOptions } from './locks/lock-option-checks.js'
 export type { Freed, ListedLock, LockHolder, LockStatus, LockWaiter, WhoseLock } from './locks/lock-status.js'
 export { type RanOnce, ResultNotKept, type RunOnceOptions } from './locks/run-once.js'
 export type { WebLock, WebLockInfo, WebLockOptions, WebLocks } from './locks/web-locks.js'
 export type { HeldLocks } from './locks/work-under-locks.js'
-export type { CallOptions, CitizenOptions, InquiryOptions, PriestHere, UrlOptions } from './options.js'
+export type { CallOptions, CitizenOptions, InquiryOptions, PriestHere, UrlOptions, Watched } from './options.js'
 export { burstBeside, isInOneBurst } from './plans/bursts.js'
-export { type NotingOptions, OWN_WRITES, OwnWrites, type Span } from './plans/own-writes.js'
 export { commonPrefix, LEFT_OUT, type Plan, type PlannedChange, progressKind } from './plans/plan.js'
 export { planSync } from './plans/sync-plan.js'
 export { planUndo, type UndoPlan } from './plans/undo-plan.js'
 export { type PlanPart, type PlanWritten, partsOf, writePlan } from './plans/write-plan.js'
+export type { Inquired, Proposed } from './raw-calls.js'
 export type { ChangeRollOptions, RollStatus, RollWish } from './roll-requests.js'
 export type { HistoryChange, HistoryOptions, HistoryReach, KeyHistory } from './watches/history.js'
 export type { Mirror, MirrorChange, MirrorOptions } from './watches/mirror.js'
 export type { PastEntry, PastOptions } from './watches/past.js'
 export type { WaitForOptions } from './watches/wait-for.js'
-export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
+export type { LockEvent, WatchOptions } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

@@ -279,3 +279,8 @@ export function levelFrom({ level, atLeast }: InquiryOptions = {}): Level {
   if (LEVELS.includes(level)) return level
   throw badRequest(`level is ${nameValue(level)}: it must be one of ${LEVELS.join(', ')}.`)
 }
+
+/** What `watch` follows: one key, or all keys with a prefix. */
+export type Watched =
+  | { readonly key: string; readonly prefix?: undefined }
+  | { readonly prefix: string; readonly key?: undefined }

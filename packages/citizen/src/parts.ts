@@ -14,14 +14,14 @@ import {
 import { type ClientWords, clientWord, LEASES_NAMED_MAX, ParliamentError, RELEASE, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
 import type { LawCalls } from './calls/law-calls.js'
-import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
 import { closedError } from './errors.js'
 import { RELAYED } from './internal-options.js'
-import { Turns } from './keys/turns.js'
+import { KeyQueues } from './keys/key-queues.js'
+import { NamedCalls } from './law-client.js'
 import { HandedLeases, type Writing, writingThrough } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
@@ -44,7 +44,7 @@ export interface Parts {
   readonly leases: LeaseRenewer
   readonly locks: LockTaker
   readonly named: NamedCalls
-  readonly turns: Turns
+  readonly turns: KeyQueues
   readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
@@ -85,7 +85,7 @@ export function partsFor(given: CitizenOptions): Parts {
   lastSeen.onForgotten(() => leases.parliamentReplaced())
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const ofKeys = { turns: new Turns(), onceQueues: new OnceQueues(clock) }
+  const ofKeys = { turns: new KeyQueues(), onceQueues: new OnceQueues(clock) }
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 

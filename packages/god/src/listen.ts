@@ -120,7 +120,7 @@ function godPortError(host: string, port: number, error: NodeJS.ErrnoException |
       )
 }
 
-type Place = Pick<GodAddress, 'network' | 'host' | 'port'>
+type Endpoint = Pick<GodAddress, 'network' | 'host' | 'port'>
 
 /** How long to retry a taken port, since a process that was just killed may not have released it yet. */
 const PORT_MS = 300
@@ -131,7 +131,7 @@ const PORT_POLL_MS = 20
  *
  * @throws ParliamentError USAGE
  */
-export async function requireFreePort(name: Name, place: Place, clock: Clock): Promise<void> {
+export async function requireFreePort(name: Name, place: Endpoint, clock: Clock): Promise<void> {
   const why = await portError(place, clock)
   if (why === null) return
   throw new ParliamentError(
@@ -141,7 +141,7 @@ export async function requireFreePort(name: Name, place: Place, clock: Clock): P
 }
 
 /** Returns why a port cannot be listened on, or null if it can. */
-export async function portError({ network, host, port }: Place, clock: Clock): Promise<string | null> {
+export async function portError({ network, host, port }: Endpoint, clock: Clock): Promise<string | null> {
   let why = ''
   const isFree = async () => {
     const error = await tryPort({ network, host, port })
@@ -159,7 +159,7 @@ export async function portError({ network, host, port }: Place, clock: Clock): P
   return null
 }
 
-function tryPort({ network, host, port }: Place): Promise<NodeJS.ErrnoException | null> {
+function tryPort({ network, host, port }: Endpoint): Promise<NodeJS.ErrnoException | null> {
   return new Promise((resolve) => {
     network.listen({ host, port, doors: {}, onGet: () => null }, (listener, error) => {
       if (listener === null) resolve(error ?? Object.assign(new Error('no reason was given'), { code: 'UNKNOWN' }))

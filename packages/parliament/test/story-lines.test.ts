@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ChamberEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
+import { type DemoEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { ballotText, decreeText } from '@paxon/synod'
 import { colouredNames } from '../src/output/colours.js'
 import { isDetail } from '../src/output/log-format.js'
@@ -76,8 +76,8 @@ test('the format brief skips all decrees of locks and leases', () => {
 
 describe('a short story', () => {
   function story(options: object) {
-    const all: (StoryEvent | ChamberEvent)[] = []
-    const note = (event: StoryEvent | ChamberEvent) => all.push(event)
+    const all: (StoryEvent | DemoEvent)[] = []
+    const note = (event: StoryEvent | DemoEvent) => all.push(event)
     const usual = { priests: 3, ballots: 2, voteYes: 0.8, present: 0.8, unreliable: 0, seed: 17 }
     tellStory({ ...usual, ...options, tell: note, watch: note })
     return { all, lines: shortStory(all) }

@@ -10,7 +10,7 @@
  * scenario. `simulateMany` spreads seeds over worker processes, and a `Tally` sums up their outcomes.
  *
  * Two other tools live here. `TestParliament` runs real priests on local ports, in real time, for tests of
- * applications. `Story` and `Chamber` demonstrate ballots step by step, also in browsers.
+ * applications. `Story` and `DemoParliament` demonstrate ballots step by step, also in browsers.
  *
  * - world/: virtual time, random streams, processes, hosts, links and simulated clients
  * - faults/: the plan, its generation from the seed, and fault injection

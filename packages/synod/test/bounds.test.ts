@@ -1,12 +1,12 @@
 import { chanceOf } from '../../../testing/chance.js'
 import { decreeOf } from '../../../testing/synod/transcript.js'
 import { birthOf, type Identity, LastVotes, nameOf, Roll } from '../src/index.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 import { presidedOver } from './support/scenarios.js'
 
 const HUNG_MS = 5_000
 
-const written = (chamber: Chamber, name: string) => chamber.core(name).position
+const written = (chamber: CoreParliament, name: string) => chamber.core(name).position
 
 describe('a priest whose sync hangs', () => {
   test('it accepts a few votes, and then no message that costs a write until the sync has ended', () => {
@@ -56,7 +56,7 @@ describe('a priest whose sync hangs', () => {
   })
 
   test('it does not stand, and does not count for another priest that would', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.wait(5_000)
     chamber.tick('gamma', { stalledMs: HUNG_MS })
     expect(chamber.letters('gamma', 'alpha', 'Ask')).toEqual([])
@@ -146,7 +146,7 @@ describe('decrees above a gap', () => {
 })
 
 test('two of five priests with full buffers still vote for the numbers in their gap when all that know these passed are gone', () => {
-  const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { aheadWindows: 2 }, silent: true })
+  const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { aheadWindows: 2 }, silent: true })
   const late = ['delta', 'epsilon']
   chamber.preside('alpha', ['beta', 'gamma'])
   chamber.vote('alpha', 'beta', 'gamma', ...late)
@@ -196,7 +196,7 @@ test('nothing is kept of priests that are not on the roll', () => {
       incarnation: 1,
       birth: birthOf(`${n}`.padStart(16, 'e')),
     }
-    const hear = (message: Parameters<Chamber['forge']>[2]) =>
+    const hear = (message: Parameters<CoreParliament['forge']>[2]) =>
       alpha.step({ type: 'Received', from: stranger, message }, chamber.now)
     alpha.step(
       { type: 'PeerMet', peer: stranger, remembers: 0, remembersBefore: 0, remembersLater: false },
@@ -222,7 +222,7 @@ test('nothing is kept of priests that are not on the roll', () => {
 })
 
 test('when the queue of inquiries is full, the next one fails', () => {
-  const chamber = new Chamber({ silent: true, bounds: { inquiries: 3 } })
+  const chamber = new CoreParliament({ silent: true, bounds: { inquiries: 3 } })
   chamber.preside('alpha', ['beta'])
   const tags = [1, 2, 3, 4, 5].map(() => chamber.inquire('alpha'))
   expect(tags.map((tag) => chamber.failed.get(tag))).toEqual([
@@ -235,11 +235,11 @@ test('when the queue of inquiries is full, the next one fails', () => {
 })
 
 test('the decrees under way are limited in number and in bytes', () => {
-  const chamber = new Chamber({ silent: true, alpha: 4 })
+  const chamber = new CoreParliament({ silent: true, alpha: 4 })
   chamber.preside('alpha', ['beta'])
   chamber.petition('alpha', ...'abcdefgh')
   expect(chamber.failed.size).toBe(5)
-  const small = new Chamber({ silent: true, bounds: { underWayBytes: 3 } })
+  const small = new CoreParliament({ silent: true, bounds: { underWayBytes: 3 } })
   small.preside('alpha', ['beta'])
   small.petition('alpha', 'abc')
   small.petition('alpha', 'def')
@@ -247,7 +247,7 @@ test('the decrees under way are limited in number and in bytes', () => {
 })
 
 test('a new president takes over large decrees in steps, and presides when all have passed', () => {
-  const chamber = new Chamber({ silent: true, bounds: { chosenBytes: 5 } })
+  const chamber = new CoreParliament({ silent: true, bounds: { chosenBytes: 5 } })
   chamber.install('alpha', ['beta'])
   for (const text of ['abc', 'def', 'ghi', 'jkl']) chamber.petition('alpha', text)
   chamber.settle('alpha')
@@ -271,7 +271,7 @@ test('a new president takes over large decrees in steps, and presides when all h
 })
 
 test('a decree is repeated only to a priest to which neither it nor a copy is on its way', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')

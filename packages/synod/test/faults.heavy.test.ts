@@ -1,7 +1,7 @@
 import { chanceOf } from '../../../testing/chance.js'
 import { decreeOf } from '../../../testing/synod/transcript.js'
 import { applyRecord, emptyDurableState, type LedgerRecord, type Message, TIMING } from '../src/index.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 
 /**
  * Crashes, and lost, late and repeated messages: mistakes that other implementations of consensus protocols have made.
@@ -9,7 +9,7 @@ import { Chamber } from './support/chamber.js'
 
 describe('no promise or vote is answered before the ledger holds it', () => {
   test('a promise that was not synced was never answered, so it may be forgotten', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['beta'])
@@ -30,7 +30,7 @@ gamma comes back: lastTried -, nextBal -, holds up to 0
   })
 
   test('a vote that was synced and not yet answered survives a restart, and is answered when asked again', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => chamber.preside('alpha', ['beta']))
       chamber.deliver('alpha', 'beta', 'BeginBallot', { keep: true })
@@ -52,7 +52,10 @@ beta receives from alpha: BeginBallot 1:alpha: 1 olive-day; quorum alpha beta; p
   })
 
   test('promises and votes never fall, however often and in whatever order their records are read', () => {
-    const ballot = (round: number) => ({ round, by: { name: new Chamber().priestOf('alpha').name, incarnation: 1 } })
+    const ballot = (round: number) => ({
+      round,
+      by: { name: new CoreParliament().priestOf('alpha').name, incarnation: 1 },
+    })
     const vote = (round: number): LedgerRecord => ({
       type: 'Voted',
       ballot: ballot(round),
@@ -68,7 +71,7 @@ beta receives from alpha: BeginBallot 1:alpha: 1 olive-day; quorum alpha beta; p
 })
 
 test('a president that restarts while it collects LastVotes takes a new ballot, and answers to the old one do not count', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.elect('alpha', ['beta'])
@@ -97,7 +100,7 @@ alpha receives from gamma: LastVote 1:alpha, for 1 on; passed up to 0; no vote
 })
 
 test('a priest that stops between writing lastTried and its own promise does not use the ballot again', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.elect('alpha', ['beta'])
   chamber.sync('alpha')
   expect(chamber.letters('alpha', 'beta', 'NextBallot')).toHaveLength(1)
@@ -110,7 +113,7 @@ test('a priest that stops between writing lastTried and its own promise does not
 
 describe('answers are counted per priest, and only those to the ballot in hand', () => {
   test('three votes of one priest count as one of five', () => {
-    const chamber = new Chamber({ priests: 5, silent: true })
+    const chamber = new CoreParliament({ priests: 5, silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.deliver('alpha', 'beta', 'BeginBallot')
     chamber.settle('beta')
@@ -121,7 +124,7 @@ describe('answers are counted per priest, and only those to the ballot in hand',
   })
 
   test('three LastVotes of one priest count as one of five', () => {
-    const chamber = new Chamber({ priests: 5, silent: true })
+    const chamber = new CoreParliament({ priests: 5, silent: true })
     chamber.elect('alpha', ['beta', 'gamma'])
     chamber.settle('alpha')
     chamber.deliver('alpha', 'beta', 'NextBallot')
@@ -131,7 +134,7 @@ describe('answers are counted per priest, and only those to the ballot in hand',
   })
 
   test('a vote in the previous ballot does not count in this one', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.deliver('alpha', 'beta', 'BeginBallot')
     chamber.settle('beta')
@@ -145,7 +148,7 @@ describe('answers are counted per priest, and only those to the ballot in hand',
 
   test('a parliament works when every message arrives three times and in any order', () => {
     const chance = chanceOf(3)
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.petition('alpha', 'x', 'y')
     for (let i = 0; i < 2_000; i++) {
@@ -160,7 +163,7 @@ describe('answers are counted per priest, and only those to the ballot in hand',
 })
 
 test('a late proposal of a deposed president does not replace the decree of its successor', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   const x = chamber.petition('alpha', 'x')
   chamber.install('beta', ['gamma'])
@@ -171,7 +174,7 @@ test('a late proposal of a deposed president does not replace the decree of its 
 })
 
 test('a vote in a ballot above nextBal raises nextBal, in the ledger too', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       // alpha's NextBallot to gamma is late; beta presides on the LastVotes of alpha and beta, and gamma votes.
@@ -201,7 +204,7 @@ gamma receives from alpha: NextBallot 1:alpha, after 0
 })
 
 test('a decree does not pass because a majority voted for it in different ballots (figure 8 of the Raft paper)', () => {
-  const chamber = new Chamber({ priests: 5, silent: true })
+  const chamber = new CoreParliament({ priests: 5, silent: true })
   // (a) x is voted for by alpha and beta. (b) y is voted for by epsilon alone.
   chamber.preside('alpha', ['beta', 'gamma'])
   chamber.deliver('alpha', 'beta', 'BeginBallot')
@@ -247,9 +250,9 @@ test('a decree does not pass because a majority voted for it in different ballot
  * A parliament that goes through an election, petitions, a president that leaves, a priest that is cut off and comes
  * back, and a higher promise left over from isolation.
  */
-function eventfulLife(loses: (message: Message) => boolean): Chamber {
+function eventfulLife(loses: (message: Message) => boolean): CoreParliament {
   const chance = chanceOf(29)
-  const chamber = new Chamber({ timing: TIMING, silent: true, loses })
+  const chamber = new CoreParliament({ timing: TIMING, silent: true, loses })
   const presides = () => chamber.presidents().length === 1
   const petition = (text: string) => {
     const [president] = chamber.presidents()
@@ -320,7 +323,7 @@ describe('the loss of exactly one message of each kind does not leave a priest s
 })
 
 test('all learn a decree whose Success was lost, even if its president is gone and nothing more is proposed', () => {
-  const chamber = new Chamber({ timing: TIMING, silent: true })
+  const chamber = new CoreParliament({ timing: TIMING, silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.petition('alpha', 'x')
   chamber.vote('alpha', 'beta', 'gamma')
@@ -336,7 +339,7 @@ test('all learn a decree whose Success was lost, even if its president is gone a
 })
 
 test("the law carries out only what the priest's own synced ledger holds, so a crash between passing and writing loses nothing", () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.install('alpha', ['beta', 'gamma'])
     chamber.petition('alpha', 'x')

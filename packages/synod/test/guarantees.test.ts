@@ -1,19 +1,19 @@
 import { chanceOf } from '../../../testing/chance.js'
 import type { Message } from '../src/index.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 import { beat, late, laterRollOvertakes, pass, presidedOver } from './support/scenarios.js'
 
 // In each of these schedules, one guard of the core stands between a client and a wrong answer. The tests assert what
 // the client sees, and the chamber's watcher throws if priests disagree.
 
 /** The parliament runs by itself until these priests have applied decree `number`. Returns what each has there. */
-function decreesAs(chamber: Chamber, number: number, ...names: string[]): (string | undefined)[] {
+function decreesAs(chamber: CoreParliament, number: number, ...names: string[]): (string | undefined)[] {
   chamber.live(10_000, chanceOf(1), () => names.every((name) => chamber.law(name).length >= number))
   return names.map((name) => chamber.law(name)[number - 1])
 }
 
 /** `name` promises the ballot of `candidate`, and the first `pages` of its LastVote arrive. */
-function promise(chamber: Chamber, name: string, candidate: string, pages?: number): void {
+function promise(chamber: CoreParliament, name: string, candidate: string, pages?: number): void {
   chamber.deliverAll(candidate, name, 'NextBallot')
   chamber.settle(name)
   for (const letter of chamber.letters(name, candidate, 'LastVote').slice(0, pages)) chamber.arrive(letter, false)
@@ -21,7 +21,7 @@ function promise(chamber: Chamber, name: string, candidate: string, pages?: numb
 }
 
 /** The president answers a write that passed with the vote of `voter`, and tells nobody. Returns its number. */
-function answerBy(chamber: Chamber, president: string, voter: string, text: string): number {
+function answerBy(chamber: CoreParliament, president: string, voter: string, text: string): number {
   const tag = chamber.petition(president, text)
   chamber.vote(president, voter)
   chamber.drop(president, null)
@@ -137,14 +137,14 @@ test('a read is current although its follower has forgotten a promise with an ol
 })
 
 test('a write of the later roll survives a LastVote of the ledger that had the seat before', () => {
-  const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, silent: true })
+  const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, silent: true })
   laterRollOvertakes(chamber)
   chamber.petition('gamma', 'y')
   expect(decreesAs(chamber, 4, 'beta', 'gamma')).toEqual(['x', 'x'])
 })
 
 test('a write survives an old copy of a ledger that restarts after it has grown to its former size', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.drop(null, null)
   chamber.wait(chamber.timing.beatMs)
@@ -169,7 +169,7 @@ test('a write survives an old copy of a ledger that restarts after it has grown 
 })
 
 test('a write is applied at the level for which it was encoded, although a priest reconnects during a raise', () => {
-  const chamber = new Chamber({ latestLevel: 2, silent: true })
+  const chamber = new CoreParliament({ latestLevel: 2, silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   beat(chamber, 'alpha', 'beta', 'gamma')
   chamber.meet('alpha', 'gamma')
@@ -180,7 +180,7 @@ test('a write is applied at the level for which it was encoded, although a pries
 
 // This is why each feature level must read the decrees of all lower ones.
 test('after two elections, a write for the old level can pass behind a raise that its president never saw', () => {
-  const chamber = new Chamber({ latestLevel: 2, silent: true })
+  const chamber = new CoreParliament({ latestLevel: 2, silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   beat(chamber, 'alpha', 'beta', 'gamma')
   chamber.settle('alpha')

@@ -1,10 +1,10 @@
 import { chanceOf } from '../../../testing/chance.js'
 import { decreeOf } from '../../../testing/synod/transcript.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 
 describe('section 3.1: many decrees', () => {
   test('one NextBallot is for all decrees that the ledger lacks, and the answers have passed decrees and votes', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta'])
@@ -44,7 +44,7 @@ gamma receives from beta: LastVote 2:gamma, for 4 on; passed up to 3; voted in 1
   })
 
   test('B3 is applied to each number: what may have been chosen is proposed again, and gaps are filled with olive-days', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         // 2 is voted for in ballots of alpha and of beta, 3 by nobody who is left, 4 in the ballot of alpha.
@@ -86,7 +86,7 @@ delta receives from epsilon: LastVote 3:delta, for 1 on; passed up to 1; voted i
   })
 
   test('a LastVote has decrees that passed above a gap, which might otherwise be lost', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta'])
@@ -121,7 +121,7 @@ beta receives from alpha: LastVote 2:beta, for 1 on; passed up to 1; voted in 1:
   })
 
   test('many decrees are under way at once and pass in any order, and the law carries them out in order', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.install('alpha', ['beta'])
       for (const text of ['x', 'y']) chamber.petition('alpha', text)
@@ -161,7 +161,7 @@ alpha receives from beta: Voted 1:alpha: 2
   })
 
   test('at most alpha decrees are under way, and further petitions fail', () => {
-    const chamber = new Chamber({ alpha: 2 })
+    const chamber = new CoreParliament({ alpha: 2 })
     chamber.install('alpha', ['beta'])
     expect(chamber.core('alpha').petitionRoom).toBe(2)
     const transcript = chamber.transcriptOf(() => {
@@ -183,7 +183,7 @@ alpha is asked for v
   })
 
   test('a new president that proposes earlier decrees again keeps to this limit too', () => {
-    const chamber = new Chamber({ alpha: 2 })
+    const chamber = new CoreParliament({ alpha: 2 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta'])
@@ -227,7 +227,7 @@ gamma receives from beta: Voted 2:gamma: 1-2
   })
 
   test('NextBallot and BeginBallot are repeated at each beat to those that have not answered', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.elect('alpha', ['beta'])
       chamber.quietly(() => {
@@ -262,7 +262,7 @@ alpha's clock ticks
   })
 
   test('a repeated BeginBallot names the quorum whose LastVotes the decree was chosen on', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta', 'gamma'])
@@ -323,7 +323,7 @@ gamma's clock ticks
   })
 
   test('Success rides on the next message where there is one', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
@@ -347,7 +347,7 @@ beta receives from alpha: BeginBallot 1:alpha: 2 x; quorum alpha beta; passed up
 
 describe('section 3.2.1: the ordering of decrees', () => {
   test('a decree that passed before another was proposed has the lower number, whoever presides', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'A')
     chamber.vote('alpha', 'beta')
@@ -366,7 +366,7 @@ describe('section 3.2.1: the ordering of decrees', () => {
 
 describe('section 3.2.2: the cost of a decree', () => {
   /** Messages arrive in waves, each of which is a message delay. @returns the number of waves until `until` holds */
-  function delays(chamber: Chamber, until: () => boolean): number {
+  function delays(chamber: CoreParliament, until: () => boolean): number {
     for (let waves = 1; waves < 100; waves++) {
       for (const letter of [...chamber.pool]) chamber.arrive(letter, false)
       for (const name of chamber.names) chamber.settle(name)
@@ -377,7 +377,7 @@ describe('section 3.2.2: the cost of a decree', () => {
   }
 
   test.each([3, 5])('among %i priests a single decree takes three message delays and 3(N-1) messages', (priests) => {
-    const chamber = new Chamber({ priests, silent: true })
+    const chamber = new CoreParliament({ priests, silent: true })
     chamber.preside('alpha', chamber.names.slice(1))
     chamber.vote('alpha', ...chamber.names.slice(1))
     chamber.tick('alpha')
@@ -394,7 +394,7 @@ describe('section 3.2.2: the cost of a decree', () => {
   })
 
   test.each([3, 5])('among %i priests each of many decrees takes 2(N-1) messages', (priests) => {
-    const chamber = new Chamber({ priests, silent: true })
+    const chamber = new CoreParliament({ priests, silent: true })
     chamber.preside('alpha', chamber.names.slice(1))
     chamber.vote('alpha', ...chamber.names.slice(1))
     chamber.tick('alpha')
@@ -410,7 +410,7 @@ describe('section 3.2.2: the cost of a decree', () => {
   })
 
   test('many petitions together are one message', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta', 'gamma'])
     chamber.sent.clear()
     chamber.petition('alpha', ...Array.from({ length: 50 }, (_, i) => `x${i}`))
@@ -420,7 +420,7 @@ describe('section 3.2.2: the cost of a decree', () => {
   })
 
   test('all decrees that LastVotes bind a new president to are one message (simulator seed 800275)', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.petition('alpha', ...Array.from({ length: 50 }, (_, i) => `x${i}`))
     chamber.deliverAll('alpha', 'beta', 'BeginBallot')

@@ -1,8 +1,8 @@
 import { ballotText } from '../src/index.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 
 test('a promise is told only once no crash can take it back', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const told = () => chamber.core('beta').syncedNextBal
   chamber.elect('alpha', ['beta'])
   chamber.settle('alpha')
@@ -16,7 +16,7 @@ test('a promise is told only once no crash can take it back', () => {
 })
 
 test('a promise is not told when the sync of the records before it ends', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const beta = chamber.core('beta')
   chamber.install('alpha', ['beta'])
   chamber.petition('alpha', 'olive tax')
@@ -33,7 +33,7 @@ test('a promise is not told when the sync of the records before it ends', () => 
 })
 
 test('a president tells whose LastVotes and whose votes it has counted, which need not be the same priests', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   chamber.install('alpha', ['beta'])
   const alpha = chamber.core('alpha')
   const before = alpha.passedTo

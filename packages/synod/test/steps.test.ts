@@ -1,10 +1,10 @@
 import { decreeOf } from '../../../testing/synod/transcript.js'
-import { Chamber } from './support/chamber.js'
+import { CoreParliament } from './support/core-parliament.js'
 
 /** Section 2.3, step by step, for the first decree of a parliament of three. */
 describe('section 2.3: the steps of the protocol', () => {
   test('step 1: lastTried is in the ledger before NextBallot is sent', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.elect('alpha', ['beta'])
       expect(chamber.letters('alpha', null)).toEqual([])
@@ -22,7 +22,7 @@ alpha receives from itself: NextBallot 1:alpha, after 0
   })
 
   test('step 1: the ballot is above all that the priest has tried or promised', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.elect('gamma', ['beta'])
     chamber.settle('gamma')
     chamber.deliver('gamma', 'alpha', 'NextBallot')
@@ -39,7 +39,7 @@ alpha receives from itself: NextBallot 1:alpha, after 0
   })
 
   test('step 2: a promise is in the ledger before LastVote is sent, and is answered again without a write', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['beta'])
@@ -63,7 +63,7 @@ beta receives from alpha: NextBallot 1:alpha, after 0
   })
 
   test('step 2: a LastVote has only votes in lower ballots, even if the priest has voted in this one since', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['gamma'])
@@ -89,7 +89,7 @@ beta receives from alpha: NextBallot 1:alpha, after 0
   })
 
   test('step 2: a ballot below the promise is refused', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         for (const name of ['alpha', 'beta']) {
@@ -113,7 +113,7 @@ alpha receives from gamma: Refused NextBallot 1:alpha: promised 1:beta, and hear
   })
 
   test('step 2: an author that is refused by a priest without a president tries a higher ballot, once an election time', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('beta', ['gamma'])
@@ -157,7 +157,7 @@ alpha receives from gamma: Refused NextBallot 2:alpha: promised 7:gamma
     ['another ballot than the one in hand', { round: 9 }, { round: 10 }],
     ['no higher ballot', { round: 1 }, { round: 1 }],
   ])('step 2: a refusal that names %s is ignored', (_, of, promised) => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.elect('alpha', ['beta'])
     chamber.settle('alpha')
     const ballot = chamber.core('alpha').lastTried
@@ -169,7 +169,7 @@ alpha receives from gamma: Refused NextBallot 2:alpha: promised 7:gamma
   })
 
   test('step 3: no ballot begins before a majority has sent LastVotes, and its own counts only after its sync', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['beta'])
@@ -195,7 +195,7 @@ alpha receives from itself: LastVote 1:alpha, for 1 on; passed up to 0; no vote
   })
 
   test('step 3: the decree is that of the latest vote in the quorum, or an olive-day if there is none', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.install('alpha', ['beta'])
@@ -222,7 +222,7 @@ gamma receives from beta: LastVote 1:gamma, for 1 on; passed up to 1; voted in 1
   })
 
   test('step 4: a vote is in the ledger before Voted is sent', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.preside('alpha', ['beta'])
       chamber.deliver('alpha', 'beta', 'BeginBallot', { keep: true })
@@ -242,7 +242,7 @@ beta receives from alpha: BeginBallot 1:alpha: 1 olive-day; quorum alpha beta; p
   })
 
   test('step 4: a priest that has promised a higher ballot does not vote', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta'])
@@ -265,7 +265,7 @@ alpha receives from beta: Refused BeginBallot 1:alpha: promised 1:gamma, and hea
   })
 
   test('step 4: a priest does not vote for a number that it knows to have passed', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta', 'gamma'])
@@ -292,7 +292,7 @@ delta receives from alpha: BeginBallot 1:alpha: 2 x; quorum alpha beta gamma; pa
   })
 
   test('step 5: a decree has passed once a majority has voted, and the president counts its own vote only after its sync', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['beta'])
@@ -316,7 +316,7 @@ alpha receives from itself: Voted 1:alpha: 1
   })
 
   test("step 5: a decree that passed by the votes of others is not carried out before the priest's own ledger holds it", () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.elect('alpha', ['beta'])
@@ -345,7 +345,7 @@ alpha receives from itself: Voted 1:alpha: 1
   })
 
   test('step 6: the others take the decree that they voted for as passed when they hear of the success', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.install('alpha', ['beta'])

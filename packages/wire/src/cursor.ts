@@ -1,5 +1,5 @@
 /** A watch's position. Users store it as a cursor string, so all later releases must be able to parse that format. */
-export interface Place {
+export interface WatchPosition {
   /** The parliament's id; null for a bare decree number, which is valid in any parliament. */
   readonly parliament: string | null
   /**
@@ -26,7 +26,7 @@ const CURSOR = /^"?p([0-9a-f]{32})\.(?:(\d{1,16})|state)"?$/
  *
  * @returns null if it is neither a cursor nor the number of a decree
  */
-export function placeOf(after: unknown): Place | null {
+export function placeOf(after: unknown): WatchPosition | null {
   if (typeof after === 'number')
     return Number.isSafeInteger(after) && after >= 0 ? { parliament: null, decree: after } : null
   const [, parliament, digits] = (typeof after === 'string' && CURSOR.exec(after.trim().toLowerCase())) || []
@@ -36,7 +36,7 @@ export function placeOf(after: unknown): Place | null {
 }
 
 /** A position within a decree, for a consumer that has handled only some of its changes. */
-export interface CountedPlace extends Place {
+export interface CountedPosition extends WatchPosition {
   readonly decree: number
   /** How many changes of the next decree were also handled. */
   readonly count: number
@@ -50,7 +50,7 @@ const COUNT = /[+ ](\d{1,9})(?="?$)/
  *
  * @returns null if it is invalid, or a cursor that names no decree
  */
-export function countedPlaceOf(after: unknown): CountedPlace | null {
+export function countedPlaceOf(after: unknown): CountedPosition | null {
   const [cursor, count = 0] = typeof after === 'string' ? after.trim().split(COUNT) : [after]
   const place = placeOf(cursor)
   return place === null || place.decree === null ? null : { ...place, decree: place.decree, count: Number(count) }

@@ -6,7 +6,7 @@ import { OBJECT_END, RecentValues, type Scanner } from './scanner.js'
 
 const LENGTHS = utf8(labelOf('lengths'))
 
-interface Place {
+interface FieldSlot {
   readonly name: string
   readonly field: Field<unknown>
   readonly label: string
@@ -23,7 +23,7 @@ export class MessageLayout {
   readonly start: Uint8Array
   readonly type: string
   private readonly startText: string
-  private readonly places: readonly Place[]
+  private readonly places: readonly FieldSlot[]
 
   /** @param fields the message type's entry in `MESSAGES` */
   constructor(type: string, fields: object) {

@@ -1,9 +1,9 @@
-import type { ChamberEvent, Letter } from '@paxon/simulator'
+import type { DemoEvent, Letter } from '@paxon/simulator'
 import { type Decree, isOliveDay, legislatorText, messageText, type Name, type Run } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
 
 /** Converts a simulator event to scene events. */
-export function fromChamber(event: ChamberEvent): SceneEvent[] {
+export function fromChamber(event: DemoEvent): SceneEvent[] {
   switch (event.type) {
     case 'entered':
     case 'left':
@@ -62,13 +62,13 @@ function begunBy({ message }: Letter): SceneEvent[] {
   return [{ type: 'begun', ballot, from, decrees: textsOf(message), quorum: quorum.map(legislatorText) }]
 }
 
-function written(priest: Name, record: (ChamberEvent & { readonly type: 'wrote' })['record']): SceneEvent[] {
+function written(priest: Name, record: (DemoEvent & { readonly type: 'wrote' })['record']): SceneEvent[] {
   if (record.type === 'NextBal') return [{ type: 'promised', priest, ballot: record.ballot }]
   if (record.type !== 'Voted') return []
   return [{ type: 'voted', priest, ballot: record.ballot, from: record.from, decrees: textsOf(record) }]
 }
 
-function noticed(priest: Name, notice: (ChamberEvent & { readonly type: 'noticed' })['notice']): SceneEvent[] {
+function noticed(priest: Name, notice: (DemoEvent & { readonly type: 'noticed' })['notice']): SceneEvent[] {
   switch (notice.event) {
     case 'stood':
       return [{ type: 'stands', priest, ballot: notice.ballot }]

@@ -1,4 +1,11 @@
-import { type Chamber, type ChamberEvent, Story, type StoryEvent, type StoryOptions, storyText } from '@paxon/simulator'
+import {
+  type DemoEvent,
+  type DemoParliament,
+  Story,
+  type StoryEvent,
+  type StoryOptions,
+  storyText,
+} from '@paxon/simulator'
 import { type BrokenInvariant, brokenInvariants, type Chronicle, ISLAND_NAMES, isName, type Name } from '@paxon/synod'
 import type { SceneEvent } from '../scene/events.js'
 import { IDEAS, type Idea, ideasUpTo } from '../scene/ideas.js'
@@ -38,7 +45,7 @@ class Performance {
   private ideas: readonly Idea[] = IDEAS
   /** The broken invariants, by decree number. */
   private readonly judged = new Map<number, readonly BrokenInvariant[]>()
-  private readonly chamber: Chamber
+  private readonly chamber: DemoParliament
   private readonly chronicle: Chronicle
   private readonly stage: Stage | null
   private steps: Iterator<void, unknown>
@@ -46,7 +53,7 @@ class Performance {
   constructor(play: Play, acts: readonly Act[]) {
     this.acts = [...acts].sort((a, b) => a.at - b.at)
     const tell = (event: StoryEvent) => void this.lines.push(...storyText(event))
-    const watch = (event: ChamberEvent) => void this.events.push(...fromChamber(event))
+    const watch = (event: DemoEvent) => void this.events.push(...fromChamber(event))
     if (play.kind === 'story') {
       const { kind: _, ...options } = play
       const story = new Story({ ...options, tell, watch })

@@ -1,4 +1,11 @@
-import { Chamber, type ChamberEvent, Chance, type Letter, type StoryEvent, type StoryPriest } from '@paxon/simulator'
+import {
+  Chance,
+  type DemoEvent,
+  DemoParliament,
+  type Letter,
+  type StoryEvent,
+  type StoryPriest,
+} from '@paxon/simulator'
 import { Chronicle, decreeText, ISLAND_NAMES, legislatorText, type Name } from '@paxon/synod'
 
 export interface StageOptions {
@@ -6,7 +13,7 @@ export interface StageOptions {
   /** The quorum size; null for a true majority. */
   readonly quorum: number | null
   readonly tell: (event: StoryEvent) => void
-  readonly watch: (event: ChamberEvent) => void
+  readonly watch: (event: DemoEvent) => void
   readonly onCut: (side: readonly Name[]) => void
 }
 
@@ -20,7 +27,7 @@ const BEAT_MS = 150
  * proposed. The priests run the real protocol code.
  */
 export class Stage {
-  readonly chamber: Chamber
+  readonly chamber: DemoParliament
   readonly chronicle: Chronicle
   /** The priests that are partitioned from the others. */
   private side: readonly Name[] = []
@@ -31,7 +38,7 @@ export class Stage {
     this.onCut = onCut
     this.tell = tell
     this.chronicle = chronicleOf(priests)
-    this.chamber = new Chamber({
+    this.chamber = new DemoParliament({
       names: ISLAND_NAMES.slice(0, priests),
       chronicle: this.chronicle,
       tell,

@@ -28,7 +28,7 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
 import type { Eras } from '../premises.js'
 import type { Times } from '../scaled-timeouts.js'
-import type { Answer, Numbered } from './call.js'
+import type { Answer, Numbered, StateCopy } from './call.js'
 
 // Encodes a citizen's calls for the key-value law, and decodes its answers.
 
@@ -198,3 +198,14 @@ function readOrExplain<T>(read: (bytes: Uint8Array) => T, bytes: Uint8Array, out
     throw new ParliamentError('BAD_REQUEST', message, outcome, { cause: error })
   }
 }
+
+/**
+ * Requests a page. For the first page `copy` is null, which makes the priest keep a snapshot. For later pages, `copy`
+ * identifies that snapshot.
+ */
+export type ListInquiry = <T>(
+  build: () => Uint8Array,
+  options: InquiryOptions,
+  copy: StateCopy | null,
+  read: (answer: Answer) => T,
+) => Promise<T>

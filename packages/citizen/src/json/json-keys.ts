@@ -34,10 +34,11 @@ import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update
 import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
+import type { Watched } from '../options.js'
 import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.js'
 import type { Mirror, MirrorOptions } from '../watches/mirror.js'
 import { type WaitForOptions, waitFor } from '../watches/wait-for.js'
-import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
+import { converted, topicFrom, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { yielding, yieldingItems } from '../yielding.js'
 import {

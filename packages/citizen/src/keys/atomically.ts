@@ -6,10 +6,10 @@ import type { Era } from '../premises.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { Contender } from './contender.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
+import type { KeyState, QueueTicket } from './key-queues.js'
 import { PlainReads, type Seen } from './plain-reads.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
-import type { KeyState, Turn } from './turns.js'
 import { readState, stateIn, type UpdateParts } from './updates.js'
 import { termsOf } from './write-options.js'
 
@@ -65,7 +65,7 @@ class AtomicCall {
   readonly #era: Era
   readonly #plainReads: PlainReads
   readonly #contender: Contender
-  #turn: Turn | undefined
+  #turn: QueueTicket | undefined
   /**
    * Cached values that the next run of the function gets instead of reading the keys again. None is older than this
    * call's own last read of its key.

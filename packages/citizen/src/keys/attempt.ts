@@ -2,9 +2,9 @@ import { attachedPut, transactionSizeMax } from '@paxon/law'
 import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
 import { allOf } from '../signals.js'
+import type { KeyState } from './key-queues.js'
 import type { Seen } from './plain-reads.js'
 import type { TransactStep } from './transactions.js'
-import type { KeyState } from './turns.js'
 import { checkWriteOptions, optionsMeant } from './write-options.js'
 
 type PutStep = Extract<TransactStep, { readonly put: string }>

@@ -3,8 +3,8 @@ import { type Stored, storedIn } from '../calls/law-calls.js'
 import { Contender } from './contender.js'
 import { checkHeld, type WriteOptions } from './fence.js'
 import { get } from './get-and-delete.js'
+import type { QueueTicket } from './key-queues.js'
 import { TimeBudget } from './time-budget.js'
-import type { Turn } from './turns.js'
 import type { Updated, UpdateParts } from './updates.js'
 import { tryWrite, unchanged } from './write.js'
 import { termsOf } from './write-options.js'
@@ -32,7 +32,7 @@ export async function expire(
   if (options?.ttlMs === undefined) throw badRequest(`expire has no ttlMs: ${FORM}.`)
   const budget = new TimeBudget(parts, options)
   const read = () => budget.awaitRead(get(parts.calls, key, budget.rest()))
-  const expireIn = async (turn: Turn, contender: Contender): Promise<Updated> => {
+  const expireIn = async (turn: QueueTicket, contender: Contender): Promise<Updated> => {
     if (!turn.hasBegun()) {
       // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
       // cause. Without it, the caller would only see a timeout in the queue.

@@ -1,7 +1,7 @@
+import { lockQuestion, readLockState } from '@paxon/law'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import type { LawCalls } from '../calls/law-calls.js'
+import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
-import { lockStatus } from '../locks/lock-status.js'
 import type { CallOptions } from '../options.js'
 
 /** Options of every call that writes keys. */
@@ -101,7 +101,8 @@ export function restOf(calls: LawCalls, limits: CallOptions | undefined, begunAt
 export async function checkHeld(calls: LawCalls, { conditions, lock }: Fence, limits: CallOptions): Promise<void> {
   await Promise.all(
     conditions.map(async (condition) => {
-      const { holders } = await lockStatus(calls, condition.held, limits)
+      const question = () => encode(() => lockQuestion(condition.held), {})
+      const { holders } = await calls.inquiry(question, limits, ({ body }) => decode(readLockState, body, 'none'))
       if (!holders.some(({ token }) => token === condition.token)) throw notHeldError({ conditions: [condition], lock })
     }),
   )

@@ -1,11 +1,12 @@
 import { attachedQuestion, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
-import type { Answer, StateCopy } from '../calls/call.js'
-import { checkKeys, decode, encode } from '../calls/law-calls.js'
+import type { StateCopy } from '../calls/call.js'
+import { checkKeys, decode, encode, type ListInquiry } from '../calls/law-calls.js'
+import type { Cursors } from '../calls/page-cursors.js'
 import { HELD_VIEW } from '../internal-options.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import { Premise, restingOn } from '../premises.js'
+import { restingOn } from '../premises.js'
 import { keepingView } from './kept-view.js'
 
 /** A key with its value. */
@@ -56,17 +57,6 @@ export interface Page<E = Entry> {
   readonly next: string | null
 }
 
-/**
- * Requests a page. For the first page `copy` is null, which makes the priest keep a snapshot. For later pages, `copy`
- * identifies that snapshot.
- */
-export type ListInquiry = <T>(
-  build: () => Uint8Array,
-  options: InquiryOptions,
-  copy: StateCopy | null,
-  read: (answer: Answer) => T,
-) => Promise<T>
-
 const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
 /** `list` also accepts `after`, for its first page. */
 const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
@@ -96,30 +86,10 @@ export async function page(
 ): Promise<Page> {
   checkRange(what)
   checkListOptions('page', options, OF_PAGE)
-  const premise = cursors.premiseOf(options)
+  const premise = cursors.premiseOf(options.after)
   const found = await readPage(ask, what, restingOn(options, [premise]))
   if (found.next !== null) cursors.add(found.next, premise)
   return found
-}
-
-const CURSORS_MAX = 256
-
-/**
- * The premises of the latest cursors that `page` has returned to a citizen. A cursor cannot name its parliament, since
- * clients of earlier releases must be able to read it.
- */
-export class Cursors {
-  readonly #known = new Map<string, Premise>()
-
-  premiseOf({ after = '' }: PageOptions): Premise {
-    return this.#known.get(after) ?? new Premise('STATE_GONE')
-  }
-
-  add(next: string, premise: Premise): void {
-    this.#known.delete(next)
-    const [oldest = ''] = this.#known.set(next, premise).keys()
-    if (this.#known.size > CURSORS_MAX) this.#known.delete(oldest)
-  }
 }
 
 /** Reads one page without checking the arguments. @param room the maximum bytes of a later page */
@@ -232,5 +202,5 @@ async function* listEntries(
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)
-  return listEntries(reader, what, restingOn(options, [reader.cursors.premiseOf(options)]))
+  return listEntries(reader, what, restingOn(options, [reader.cursors.premiseOf((options as PageOptions).after)]))
 }

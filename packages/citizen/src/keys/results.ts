@@ -30,21 +30,3 @@ export type Got<Value = string> = Stored<Value> & {
   /** The id of the key's lease, if any. */
   readonly lease?: number
 }
-
-/** The result of `propose`. */
-export interface Proposed {
-  /** The number of the decree. A call that was retried gets that of its first execution. */
-  readonly decree: number
-  /** What the law answered. */
-  readonly answer: Uint8Array
-}
-
-/** The result of `inquire`. */
-export interface Inquired {
-  /** The answer includes all decrees up to this number. */
-  readonly decree: number
-  /** The name of the priest that answered. */
-  readonly by: string
-  /** What the law answered. */
-  readonly answer: Uint8Array
-}

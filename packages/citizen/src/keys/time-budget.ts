@@ -7,7 +7,7 @@ import { abortedError } from '../errors.js'
 import type { CallOptions } from '../options.js'
 import { type Era, Premise, restingOn } from '../premises.js'
 import { retryPauseMs } from '../retry-backoff.js'
-import type { Turn } from './turns.js'
+import type { QueueTicket } from './key-queues.js'
 
 /**
  * After this fraction of its deadline, a call stops waiting for other writers and fails. A write sent any later would
@@ -89,7 +89,7 @@ export class TimeBudget {
   }
 
   /** Waits for this citizen's calls that are ahead of `turn`. */
-  awaitTurn<T>(awaited: Promise<T>, turn: Turn): Promise<T> {
+  awaitTurn<T>(awaited: Promise<T>, turn: QueueTicket): Promise<T> {
     return this.#within(awaited, this.#waitsUntil, () => this.#queueError(turn))
   }
 
@@ -97,12 +97,12 @@ export class TimeBudget {
    * Checks that there is still time to wait for `turn` again, after a pipelined write has failed.
    * @throws ParliamentError OVERLOADED
    */
-  checkTurn(turn: Turn): void {
+  checkTurn(turn: QueueTicket): void {
     if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(turn)
   }
 
   /** Awaits the result of a program's function within the deadline. @param what names the function in errors */
-  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<Turn, 'leave'>): Promise<T> {
+  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<QueueTicket, 'leave'>): Promise<T> {
     const { clock } = this.#parts
     const leftMs = Math.round(this.leftMs)
     // Conflicts are to blame only if they have used up most of the time.
@@ -167,7 +167,7 @@ export class TimeBudget {
     })
   }
 
-  #queueError(turn: Turn): ParliamentError {
+  #queueError(turn: QueueTicket): ParliamentError {
     const what = `Earlier updates of ${quoted(turn.blockedAt())} by this citizen have left no time for this one within ${this.#wholeMs} ms`
     return this.#overloaded(what, 'make fewer updates of one key, or give them a longer deadlineMs')
   }

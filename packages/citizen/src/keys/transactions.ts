@@ -12,9 +12,9 @@ import {
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { limitsOn } from '../deadline.js'
-import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { premisesOf } from '../premises.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
+import { type Lease, leaseId } from './lease.js'
 import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
 

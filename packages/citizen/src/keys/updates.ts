@@ -10,10 +10,10 @@ import { type Basis, SentWrite } from './chains.js'
 import { Contender, type ContenderParts } from './contender.js'
 import { checkHeld, type Fence } from './fence.js'
 import { get } from './get-and-delete.js'
+import type { Following, KeyQueues, KeyState, QueueTicket } from './key-queues.js'
 import { noteWrite } from './plain-reads.js'
 import type { Got } from './results.js'
 import { type BudgetParts, TimeBudget } from './time-budget.js'
-import type { Following, KeyState, Turn, Turns } from './turns.js'
 import { type Condition, type Lifetime, type NewValue, tryWrite, unchanged } from './write.js'
 import { type PutOptions, termsOf } from './write-options.js'
 
@@ -37,7 +37,7 @@ export interface UpdateOptions extends PutOptions {
 
 export interface UpdateParts extends ContenderParts {
   readonly calls: LawCalls & { takesChains(): boolean }
-  readonly turns: Turns
+  readonly turns: KeyQueues
 }
 
 /** Reads a key, changes it, and writes it if nobody else has done so in between. */
@@ -78,7 +78,7 @@ class UpdateCall {
   readonly #keepLease: boolean | undefined
   readonly #fence: Fence
   readonly #budget: TimeBudget
-  readonly #turn: Turn
+  readonly #turn: QueueTicket
   readonly #contender: Contender
   /**
    * The latest read of the key. Only a read reports the key's lease; the values that come from a failed write or an

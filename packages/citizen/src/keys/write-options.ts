@@ -1,9 +1,9 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
 import { keyTtlFrom } from '../calls/law-calls.js'
-import { isLease, type Lease, leaseId } from '../locks/lease-renewer.js'
 import { checkCall, OF_EVERY_CALL } from '../options.js'
 import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
+import { isLease, type Lease, leaseId } from './lease.js'
 import { type Lifetime, PERMANENT } from './write.js'
 
 /** Options of `put`, `cas` and `update`. */

@@ -4,7 +4,7 @@ import type { Tx } from '../keys/attempt.js'
 import type { Entry } from '../keys/list.js'
 import type { PlainReads } from '../keys/plain-reads.js'
 import type { HeldLock } from '../locks/held-lock.js'
-import type { Watched } from '../watches/watch.js'
+import type { Watched } from '../options.js'
 import { BatchSizes } from './batch-size.js'
 import type { LastingOptions } from './retry-loop.js'
 

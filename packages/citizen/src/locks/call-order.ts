@@ -2,7 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { endsCall, ParliamentError } from '@paxon/wire'
 
 /** A call's position in a {@link CallOrder}. */
-export interface Turn {
+export interface CallTicket {
   /** Resolves when all earlier calls have finished. */
   readonly begun: Promise<void>
   /**
@@ -32,7 +32,7 @@ export class CallOrder {
    * @param deadlineMs the call's deadline. It is checked only when the call in front fails for lack of an answer. If
    * the deadline has gone by then, this call fails without being sent.
    */
-  enter(deadlineMs: number): Turn {
+  enter(deadlineMs: number): CallTicket {
     const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }
     const begun = new Promise<void>((begin, fail) => Object.assign(waiting, { begin, fail }))
     // `begun` may reject before the caller awaits it. Without this handler, that would be an unhandled rejection.

@@ -38,7 +38,7 @@ export interface HeldLock {
 }
 
 /** The state of one lease's request for a lock: queued, granted or lost. */
-export class Place implements Claim {
+export class OwnPlace implements Claim {
   readonly name: string
   readonly lease: KeptLease
   readonly call: string
@@ -145,8 +145,8 @@ export class OwnLock implements HeldLock {
   readonly name: string
   readonly token: number
   declare readonly signal: AbortSignal
-  declare readonly [PLACE_OF]: () => Place
-  readonly #place: Place
+  declare readonly [PLACE_OF]: () => OwnPlace
+  readonly #place: OwnPlace
   #endLimit: (() => void) | null = null
   readonly #release: () => Promise<boolean>
 
@@ -159,7 +159,7 @@ export class OwnLock implements HeldLock {
   }
 
   /** @param release may be called repeatedly, and releases only once */
-  constructor(place: Place, token: number, release: () => Promise<boolean>) {
+  constructor(place: OwnPlace, token: number, release: () => Promise<boolean>) {
     this.name = place.name
     this.token = token
     this.#place = place
@@ -176,7 +176,7 @@ export class OwnLock implements HeldLock {
   }
 
   /** Internal helpers are static, to keep them off the lock object that programs receive. */
-  static placeOf(held: OwnLock): Place {
+  static placeOf(held: OwnLock): OwnPlace {
     return held.#place
   }
 

@@ -3,7 +3,7 @@ import { limitsIn } from '../deadline.js'
 import { type CallOptions, checkCall } from '../options.js'
 import type { Premise } from '../premises.js'
 import type { LockEvent, OpenWatches } from '../watches/watch.js'
-import type { Place } from './held-lock.js'
+import type { OwnPlace } from './held-lock.js'
 import { checkLockName } from './lock-option-checks.js'
 
 /** The leader of an election, that is, the holder of its lock. */
@@ -40,7 +40,7 @@ export class Leaders {
   }
 
   /** Records that this citizen lost or gave up a lock, since the watch may not report that. */
-  ended({ name, lease, token }: Place): void {
+  ended({ name, lease, token }: OwnPlace): void {
     if (token === null) return
     const [oldest = ''] = this.#ended.set(termOf(name, lease.id, token), lease.lockPremises[0]).keys()
     if (this.#ended.size > ENDED_MAX) this.#ended.delete(oldest)

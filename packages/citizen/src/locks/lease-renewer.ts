@@ -18,6 +18,7 @@ import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
+import { IS_LEASE, type Lease } from '../keys/lease.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { type Eras, PREMISES, Premise, restingOn } from '../premises.js'
@@ -25,28 +26,6 @@ import { repeating } from '../repeating.js'
 import { PAUSE_MS_MAX } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
 import { atMost } from '../signals.js'
-
-/** A lease created by `Citizen.lease`. The library renews it until it is ended or lost. */
-export interface Lease {
-  /** The number of the decree that created the lease. */
-  readonly id: number
-  /** The lease expires after this many ms without a renewal. Each new president restarts the countdown. */
-  readonly ttlMs: number
-  /**
-   * Aborts when the lease is lost, or has gone unrenewed for four fifths of `ttlMs`. The last fifth gives the program
-   * time to react. Treat the lease as lost from then on, even if a late renewal succeeds. `signal.reason` is a
-   * `ParliamentError` with the cause.
-   */
-  readonly signal: AbortSignal
-  /**
-   * Ends the lease and deletes its keys. If no majority can be reached, they are deleted after `ttlMs`.
-   * @returns whether the lease was still alive
-   * @throws ParliamentError as `put`
-   */
-  end(options?: CallOptions): Promise<boolean>
-  /** Ends the lease at the end of an `await using` block. Never rejects, and keeps retrying through an outage. */
-  [Symbol.asyncDispose](): Promise<void>
-}
 
 /** Options of `lease`. */
 export interface LeaseOptions extends CallOptions {
@@ -432,11 +411,6 @@ function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: numb
     : 'the parliament did not answer in time'
 }
 
-/** Marks an object as a lease. Unlike `instanceof`, the mark survives a copy such as `{ ...lease }`. */
-const IS_LEASE = Symbol.for('paxon.lease')
-
-export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
-
 export class KeptLease implements Lease {
   readonly [IS_LEASE] = true
   readonly id: number
@@ -525,14 +499,4 @@ export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs
   const range = `a whole number of ms from ${leaseTtlMsMin} to ${LEASE_TTL_MS_MAX}`
   const why = leaseTtlMsMin > LEASE_TTL_MS_MIN ? `, to be renewed in time with round trips of ${roundTripMs} ms` : ''
   throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}${why}.`)
-}
-
-/**
- * Returns the id from a lease or a lease id. `name` is the argument's name in errors. @throws ParliamentError
- * BAD_REQUEST
- */
-export function leaseId(name: string, given: unknown): number {
-  const id: unknown = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
-  if (Number.isSafeInteger(id) && Number(id) >= 1) return Number(id)
-  throw badRequest(`${name} is ${nameValue(given)}: give what citizen.lease() resolves with, or its id.`)
 }

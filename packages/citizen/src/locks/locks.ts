@@ -10,8 +10,8 @@ import type { CallOptions } from '../options.js'
 import { PREMISES, restingOn } from '../premises.js'
 import { atMost } from '../signals.js'
 import type { OpenWatches, PlaceEvent } from '../watches/watch.js'
-import type { Turn } from './call-order.js'
-import { type HeldLock, OwnLock, Place } from './held-lock.js'
+import type { CallTicket } from './call-order.js'
+import { type HeldLock, OwnLock, OwnPlace } from './held-lock.js'
 import { Leaders } from './leaders.js'
 import { BEGINNINGS_MAX, type KeptLease, type LeaseRenewer } from './lease-renewer.js'
 import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
@@ -60,7 +60,7 @@ export class LockTaker {
    * later ones until its own answer. With a `turn`, an aborted `take` rejects only once the request has left the lock's
    * queue.
    */
-  async take(wish: Wish, turn?: Turn): Promise<OwnLock | null> {
+  async take(wish: Wish, turn?: CallTicket): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
     // Loop, because losing the lease also loses our place in the lock's queue. Even `waitMs: 0` gets a second attempt:
     // the first may have reused a lease that had already expired.
@@ -107,12 +107,12 @@ export class LockTaker {
   }
 
   /** Asks for the lock once, and waits until it is granted. */
-  async #try(wish: Wish, giveUpAt: number, turn: Turn | undefined): Promise<OwnLock | null | Loss> {
+  async #try(wish: Wish, giveUpAt: number, turn: CallTicket | undefined): Promise<OwnLock | null | Loss> {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
     const { shared, lease } = await this.#join(wish)
-    const place = new Place(name, lease, wish.lasting?.call)
+    const place = new OwnPlace(name, lease, wish.lasting?.call)
     place.onLost = () => this.leaders.ended(place)
     lease.claims.set(name, place)
     this.#leases.use(lease)
@@ -168,7 +168,7 @@ export class LockTaker {
     return null
   }
 
-  #ask({ name, op, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
+  #ask({ name, op, permits, value, limits }: Wish, place: OwnPlace, wait: boolean): Promise<void> {
     const { id: lease } = place.lease
     const build = {
       lock: () => lockBody(name, { lease, permits, value, wait }),
@@ -185,7 +185,7 @@ export class LockTaker {
   }
 
   /** Waits until the lock is granted, the lease is lost, `ms` has elapsed, or `signal` aborts. */
-  async #wait(place: Place, ms: number, signal: AbortSignal | undefined): Promise<void> {
+  async #wait(place: OwnPlace, ms: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted || place.isLost) return
     // Give the watch the maximum deadline: without the watch, a grant is noticed only at the next renewal, which may be
     // hours away.
@@ -203,7 +203,7 @@ export class LockTaker {
     void events.return?.()
   }
 
-  async #follow(place: Place, events: AsyncIterable<PlaceEvent>): Promise<void> {
+  async #follow(place: OwnPlace, events: AsyncIterable<PlaceEvent>): Promise<void> {
     for await (const { decree, holders, isQueued, mayBeOld } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
       // The event may be outdated if it came from a follower: the lock may have been freed again since. Verify it with
@@ -215,7 +215,7 @@ export class LockTaker {
   }
 
   /** Returns a function that releases `place`. Only its first call sends an unlock: another could end a later hold. */
-  #releaseOnce(shared: SharedLease, place: Place, { deadlineMs }: CallOptions): () => Promise<boolean> {
+  #releaseOnce(shared: SharedLease, place: OwnPlace, { deadlineMs }: CallOptions): () => Promise<boolean> {
     let released: Promise<boolean> | null = null
     return () => {
       // After a process pause, the lease may have expired before its timer could fire. This check runs abort listeners,
@@ -230,7 +230,7 @@ export class LockTaker {
     }
   }
 
-  async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
+  async #release(shared: SharedLease, place: OwnPlace, deadlineMs: number): Promise<boolean> {
     const { name, lease } = place
     // Ask the lease too. Locks are told of a loss one by one, and an earlier one's listener may be releasing this one.
     const wasHeld = !place.isLost && lease.keepsLocks

@@ -5,7 +5,7 @@ import { whyLost } from '../errors.js'
 import { PREMISES, premisesOf } from '../premises.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yielding } from '../yielding.js'
-import { CallOrder, type Turn } from './call-order.js'
+import { CallOrder, type CallTicket } from './call-order.js'
 import type { HeldLock } from './held-lock.js'
 import { type LockMode, wishFrom } from './lock-option-checks.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'
@@ -146,7 +146,7 @@ export class WebLockManager implements WebLocks {
     }
   }
 
-  async #take({ name, mode, ifAvailable, steal, signal, ttlMs }: Request, turn: Turn): Promise<HeldLock | null> {
+  async #take({ name, mode, ifAvailable, steal, signal, ttlMs }: Request, turn: CallTicket): Promise<HeldLock | null> {
     const { locks, clientId: value } = this.#options
     const wish = wishFrom(this.#options.times, await storedName(name), {
       mode,
@@ -169,7 +169,7 @@ export class WebLockManager implements WebLocks {
     })
   }
 
-  async #inTurn<T>(call: (turn: Turn) => Promise<T>): Promise<T> {
+  async #inTurn<T>(call: (turn: CallTicket) => Promise<T>): Promise<T> {
     const turn = this.#order.enter(this.#options.deadlineMs)
     try {
       return await call(turn)

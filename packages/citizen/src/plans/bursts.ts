@@ -1,8 +1,8 @@
 import { ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
+import type { Span } from '../keys/own-writes.js'
+import type { Watched } from '../options.js'
 import type { HistoryChange } from '../watches/history.js'
-import type { Watched } from '../watches/watch.js'
-import type { Span } from './own-writes.js'
 import { type PlanOptions, progressKind } from './plan.js'
 
 // The history does not record which decrees belong to one command (a "burst"), so this module guesses that from their

@@ -1,11 +1,11 @@
 import { badRequest, ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import { EACH_BEFORE } from '../internal-options.js'
+import { joined, type Span } from '../keys/own-writes.js'
+import type { Watched } from '../options.js'
 import type { HistoryChange } from '../watches/history.js'
 import type { EachBefore, PastEntry } from '../watches/past.js'
-import type { Watched } from '../watches/watch.js'
 import { continues } from './bursts.js'
-import { joined, type Span } from './own-writes.js'
 import {
   commonPrefix,
   isExpiring,

@@ -2,7 +2,7 @@ import { attachedTransaction, type Condition, transactionSizeMax } from '@paxon/
 import { ParliamentError, quoted } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
-import type { OwnWrites, Span } from './own-writes.js'
+import type { OwnWrites, Span } from '../keys/own-writes.js'
 import { type Plan, type PlannedChange, type PlanOptions, readEach, type SeenKey } from './plan.js'
 
 /** One transaction of a plan. */

@@ -9,11 +9,13 @@ import {
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, countedPlaceOf, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
+import type { ListInquiry } from '../calls/law-calls.js'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { vital } from '../deadline.js'
 import { EACH_BEFORE, RELAYED } from '../internal-options.js'
-import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
+import { type Entry, type Page, pageOf, readPage } from '../keys/list.js'
+import type { Watched } from '../options.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yieldingItems } from '../yielding.js'
@@ -33,11 +35,6 @@ import type { Piece } from './state-pages.js'
 import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
-
-/** What `watch` follows: one key, or all keys with a prefix. */
-export type Watched =
-  | { readonly key: string; readonly prefix?: undefined }
-  | { readonly prefix: string; readonly key?: undefined }
 
 /** Options of `watch`. */
 export interface WatchOptions {
@@ -242,7 +239,7 @@ export class OpenWatches {
   }
 
   /**
-   * Turns one page of a full state into an event, plus a function that fetches the next page.
+   * KeyQueues one page of a full state into an event, plus a function that fetches the next page.
    *
    * The next page is sized to arrive within `firstTimeoutMs` at the measured speed, so that it does not delay lease
    * renewals for longer. Its minimum size shrinks when several states are being read at once.

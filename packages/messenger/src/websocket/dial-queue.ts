@@ -5,15 +5,15 @@ export const DIALS_AT_ONCE = 32
 
 type Done = (connection: Connection | null, failure: DialFailure | null) => void
 
-interface Turn {
+interface WaitingDial {
   readonly url: string
   readonly begin: () => void
   readonly fail: (failure: DialFailure) => void
 }
 
-const underWay = new Set<Turn>()
+const underWay = new Set<WaitingDial>()
 /** The queued dials, oldest first. */
-const waiting = new Set<Turn>()
+const waiting = new Set<WaitingDial>()
 
 /**
  * Starts a dial as soon as fewer than {@link DIALS_AT_ONCE} others are in flight. If a process with a thousand clients
@@ -30,7 +30,7 @@ const waiting = new Set<Turn>()
 export function dialInTurn(url: string, dial: (done: Done) => () => void, done: Done): () => void {
   let isSettled = false
   let cancelDial: (() => void) | null = null
-  const turn: Turn = { url, begin, fail: (failure) => settle() && done(null, failure) }
+  const turn: WaitingDial = { url, begin, fail: (failure) => settle() && done(null, failure) }
   if (underWay.size < DIALS_AT_ONCE || firstFor(url, underWay) === undefined) begin()
   else waiting.add(turn)
   return () => {
@@ -58,18 +58,18 @@ export function dialInTurn(url: string, dial: (done: Done) => () => void, done: 
   }
 }
 
-function takeWaitingFor(url: string): Turn[] {
+function takeWaitingFor(url: string): WaitingDial[] {
   const taken = [...waiting].filter((each) => each.url === url)
   for (const each of taken) waiting.delete(each)
   return taken
 }
 
-function firstFor(url: string, turns: Iterable<Turn>): Turn | undefined {
+function firstFor(url: string, turns: Iterable<WaitingDial>): WaitingDial | undefined {
   for (const turn of turns) if (turn.url === url) return turn
   return undefined
 }
 
-function endTurn(turn: Turn): void {
+function endTurn(turn: WaitingDial): void {
   underWay.delete(turn)
   if (firstFor(turn.url, underWay) === undefined) firstFor(turn.url, waiting)?.begin()
   const [next] = waiting

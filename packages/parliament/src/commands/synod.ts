@@ -1,6 +1,6 @@
 import { ISLAND_NAMES } from '@paxon/god'
 import { jsonLine } from '@paxon/law'
-import { type ChamberEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
+import { type DemoEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { command } from '../define-command.js'
 import { colouredNames } from '../output/colours.js'
 import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
@@ -44,7 +44,7 @@ export const synod = command({
     ['synod --seed 7 --json', 'one event a line'],
   ],
   run: async ({ values: { priests, ballots, 'vote-yes': voteYes, present, unreliable, seed, short }, json }) => {
-    const all: (StoryEvent | ChamberEvent)[] = []
+    const all: (StoryEvent | DemoEvent)[] = []
     const holds = tellStory({
       priests,
       ballots,

@@ -1,4 +1,4 @@
-import { type ChamberEvent, type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
+import { type DemoEvent, type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
 import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name } from '@paxon/synod'
 import { coloured, colouredNames } from './colours.js'
 
@@ -6,7 +6,7 @@ import { coloured, colouredNames } from './colours.js'
  * Summarizes a `parliament synod` run in a few lines per ballot. Messages are left out, except for a LastVote (Paxos's
  * promise) that forces the president to propose an earlier decree.
  */
-export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): string[] {
+export function shortStory(events: readonly (StoryEvent | DemoEvent)[]): string[] {
   const passed = new Set<number>()
   const forced = forcedDecrees()
   return events.flatMap((event) => {
@@ -22,7 +22,7 @@ export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): stri
  * Returns a function that is given each message event. It returns a line when a president must propose a decree again
  * because a priest has reported a vote for it (the paper's rule B3).
  */
-function forcedDecrees(): (event: ChamberEvent) => string[] {
+function forcedDecrees(): (event: DemoEvent) => string[] {
   /**
    * The earlier votes that priests have reported in their LastVotes, keyed by the new ballot and the decree number.
    * Null once that decree is proposed.

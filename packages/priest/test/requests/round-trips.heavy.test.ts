@@ -5,7 +5,7 @@ import { Island } from '../../../../testing/priest/island.js'
 /** Of every link. Disks take no time. */
 const ROUND_TRIP_MS = 40
 
-type Place = 'president' | 'follower'
+type Role = 'president' | 'follower'
 
 /** The call that is counted. If it returns a number, that is the time at which it counts as done. */
 type Call = () => Promise<unknown>
@@ -75,7 +75,7 @@ function lockList(citizen: Citizen) {
 }
 
 /** The call is made once before, so that the citizen has its connection, its session and its lease. */
-function at(place: Place, call: (citizen: Citizen) => Promise<unknown>) {
+function at(place: Role, call: (citizen: Citizen) => Promise<unknown>) {
   return async (): Promise<Call> => {
     const citizen = citizenAt(place)
     await call(citizen)
@@ -121,7 +121,7 @@ async function wantedLock(): Promise<Call> {
   return () => Promise.all(all.map(thrice))
 }
 
-function citizenAt(place: Place): Citizen {
+function citizenAt(place: Role): Citizen {
   const network = new MemoryNetwork(island.hub, 'citizen')
   const citizen = new Citizen({
     network,

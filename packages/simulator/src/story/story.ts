@@ -9,7 +9,7 @@ import {
   type SynodOnRecord,
 } from '@paxon/synod'
 import { Chance } from '../world/chance.js'
-import { Chamber, type ChamberEvent, ELECTION_MS, type StoryPriest } from './chamber.js'
+import { type DemoEvent, DemoParliament, ELECTION_MS, type StoryPriest } from './demo-parliament.js'
 import type { LedgerLine, StoryEvent } from './events.js'
 
 export interface StoryOptions {
@@ -25,8 +25,8 @@ export interface StoryOptions {
   readonly seed: number
   /** Called with each event of the story. */
   readonly tell: (event: StoryEvent) => void
-  /** Called with every event in the {@link Chamber}, for visualizations. */
-  readonly watch?: (event: ChamberEvent) => void
+  /** Called with every event in the {@link DemoParliament}, for visualizations. */
+  readonly watch?: (event: DemoEvent) => void
 }
 
 const PETITIONS = [
@@ -68,7 +68,7 @@ export class Story {
   private readonly options: StoryOptions
   private readonly names: readonly Name[]
   private readonly chance: Chance
-  readonly chamber: Chamber
+  readonly chamber: DemoParliament
   readonly chronicle: Chronicle
 
   constructor(options: StoryOptions) {
@@ -80,7 +80,7 @@ export class Story {
       seatOf: (_, legislator) => legislatorText(legislator),
       isMajority: (_, priests) => 2 * priests.size > this.names.length,
     })
-    this.chamber = new Chamber({
+    this.chamber = new DemoParliament({
       names: this.names,
       chronicle: this.chronicle,
       tell: options.tell,

@@ -1,7 +1,7 @@
 import { readmission } from '../../../../testing/synod/roll-law.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { birthOf, emptyDurableState, LegislatorCore, nameOf } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { presidedOver } from '../support/scenarios.js'
 
 /**
@@ -10,7 +10,7 @@ import { presidedOver } from '../support/scenarios.js'
 
 describe('a president that learns of another decree than it proposed sends nothing more in its ballot', () => {
   test('of three priests: it has resigned already, because it promised a higher ballot', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       // alpha begins ballot 1 with the LastVotes of alpha and beta, and proposes for decree 1; BeginBallot is on its
       // way to gamma.
@@ -60,7 +60,7 @@ alpha receives from gamma: Voted 1:alpha: 1
   })
 
   test('of five priests: it learns from a page what passed instead, and resigns', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         // alpha begins ballot 1 with the LastVotes of alpha, beta and gamma, and proposes x as 2 before
@@ -118,7 +118,7 @@ alpha syncs
   })
 
   test('no follower applies its losing proposal, although the vote for it comes late', () => {
-    const chamber = new Chamber({ priests: 5, silent: true })
+    const chamber = new CoreParliament({ priests: 5, silent: true })
     chamber.install('alpha', ['beta', 'gamma', 'delta'])
     for (const name of ['gamma', 'delta']) chamber.deliverAll('alpha', name, 'Beat')
     chamber.petition('alpha', 'x')
@@ -139,7 +139,7 @@ alpha syncs
   })
 
   test('it also resigns when it learns of a decree above all that it has proposed', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta', 'gamma'])
@@ -187,7 +187,7 @@ alpha is asked for x
 })
 
 test('"passed up to n" holds only for votes in the ballot that says so', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta'])
@@ -251,7 +251,7 @@ gamma receives from beta: Success 2:beta: passed up to 2
 })
 
 test('"passed up to n" may arrive before the BeginBallot that it speaks of, and does not speak of other ballots', () => {
-  const chamber = new Chamber({ priests: 5 })
+  const chamber = new CoreParliament({ priests: 5 })
   chamber.quietly(() => {
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.vote('alpha', 'beta', 'gamma', 'delta')
@@ -293,7 +293,7 @@ delta syncs
 })
 
 test('a decree that a priest learns above a gap while it tries a ballot is never proposed again as another one', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   chamber.quietly(() => {
     chamber.elect('gamma', ['beta'])
     chamber.settle('gamma')
@@ -378,7 +378,7 @@ test('a page that was asked for over a lost connection is asked for again at onc
 })
 
 /** Alpha presides, and gamma lacks its last decree. */
-function withoutLastDecree(): Chamber {
+function withoutLastDecree(): CoreParliament {
   const chamber = presidedOver()
   chamber.petition('alpha', 'x')
   chamber.drop('alpha', 'gamma')
@@ -387,7 +387,7 @@ function withoutLastDecree(): Chamber {
 }
 
 /** Gamma hears alpha's heartbeats for so long, and no page comes. */
-function hear(chamber: Chamber, forMs: number): void {
+function hear(chamber: CoreParliament, forMs: number): void {
   for (let ms = 0; ms < forMs; ms += chamber.timing.beatMs) {
     chamber.wait(chamber.timing.beatMs)
     chamber.tick('alpha')

@@ -1,10 +1,10 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { TIMING } from '../../src/index.js'
-import type { Chamber } from '../support/chamber.js'
+import type { CoreParliament } from '../support/core-parliament.js'
 import { beat, catchUp, living, pass, presided, presidentOf } from '../support/scenarios.js'
 
 /** gamma presides and alpha has just come back, 20 decrees behind. Then gamma is killed. */
-function killedWhileAlphaCatchesUp(): Chamber {
+function killedWhileAlphaCatchesUp(): CoreParliament {
   const chamber = living(3)
   const chance = chanceOf(1)
   chamber.live(2_000, chance, presided(chamber))
@@ -23,7 +23,7 @@ function killedWhileAlphaCatchesUp(): Chamber {
   return chamber
 }
 
-const asksForPage = (chamber: Chamber) => chamber.letters('alpha', null, 'PageWanted').length > 0
+const asksForPage = (chamber: CoreParliament) => chamber.letters('alpha', null, 'PageWanted').length > 0
 
 describe('a priest that is catching up when its president is killed', () => {
   test('asks for no page until it hears the next president, so that its promise waits behind none', () => {
@@ -65,7 +65,7 @@ describe('a priest that is catching up when its president is killed', () => {
 })
 
 describe('a priest whose promise took long to write', () => {
-  function promisedSlowly(): Chamber {
+  function promisedSlowly(): CoreParliament {
     const chamber = living(3)
     chamber.elect('gamma', ['alpha', 'beta'])
     chamber.settle('gamma')
@@ -76,7 +76,7 @@ describe('a priest whose promise took long to write', () => {
     return chamber
   }
 
-  function asksAfter(chamber: Chamber, electionTimes: number): boolean {
+  function asksAfter(chamber: CoreParliament, electionTimes: number): boolean {
     chamber.wait(electionTimes * TIMING.electionMs)
     chamber.tick('beta')
     return chamber.letters('beta', null, 'Ask').length > 0

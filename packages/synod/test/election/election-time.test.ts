@@ -1,7 +1,7 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { ElectionTime } from '../../src/election/election-backoff.js'
 import { type Message, TIMING } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, presided, presidentOf } from '../support/scenarios.js'
 
 const { electionMs } = TIMING
@@ -20,7 +20,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
   })
 
   test('one ballot whose author falls silent doubles it once, however long the others go on to wait', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.elect('alpha', ['beta'])
     chamber.settle('alpha')
     for (const other of ['beta', 'gamma']) {
@@ -33,7 +33,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
   })
 
   test('a follower that has doubled it falls back once it has heard a president for long enough', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     const chance = chanceOf(1)
     chamber.elect('alpha', ['beta'])
     chamber.settle('alpha')
@@ -53,7 +53,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
   })
 
   test('it stays as it is when a president’s process stood still, since no longer time would have helped', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     chamber.wait(5 * electionMs)
     chamber.tick('alpha', { lateMs: 5 * electionMs })
@@ -68,7 +68,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
     { fault: 'is cut off', lasted: 4, waits: 1 },
     { fault: 'has a stalled disk', lasted: 4, waits: 2 },
   ])('a president that $fault after $lasted election times waits $waits of them later', ({ fault, lasted, waits }) => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     const chance = chanceOf(1)
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.live(lasted * electionMs, chance)
@@ -87,7 +87,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
 
   test('a parliament in which a LastVote takes longer than the usual election time gets a president', () => {
     const needsWrite = ({ type }: Message) => type === 'NextBallot' || type === 'LastVote'
-    const chamber = new Chamber({
+    const chamber = new CoreParliament({
       priests: 5,
       silent: true,
       takesMs: (message) => (needsWrite(message) ? 0.7 * electionMs : 10),
@@ -98,7 +98,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
 })
 
 test('a ballot for which the answers came while its author stood still goes on', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.elect('alpha', ['beta'])
   chamber.settle('alpha')
   chamber.deliver('alpha', 'beta', 'NextBallot')
@@ -110,7 +110,7 @@ test('a ballot for which the answers came while its author stood still goes on',
 })
 
 test('a president is not stopped by its own clock between two votes for the first decree under way', () => {
-  const chamber = new Chamber({ priests: 5, silent: true })
+  const chamber = new CoreParliament({ priests: 5, silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')

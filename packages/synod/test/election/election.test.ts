@@ -1,7 +1,7 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { nameOf, noEffects, TIMING } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { living, pass, presided, presidentOf, rounds } from '../support/scenarios.js'
 
 describe('section 3.3.1: picking a president', () => {
@@ -16,7 +16,7 @@ describe('section 3.3.1: picking a president', () => {
   })
 
   test('with round trips longer than a beat, answers to an earlier question count', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     const answer = { type: 'AskAnswer', role: 'legislator', hears: null, promised: null, heldTo: 0 } as const
     const isStanding = () => chamber.core('gamma').lastTried !== null
     let round = 0
@@ -55,7 +55,7 @@ describe('section 3.3.1: picking a president', () => {
   })
 
   test('a priest that has promised a ballot waits while its author makes progress', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.drop('gamma', null, 'Ask')
     for (let times = 0; times < 5; times++) {
@@ -91,7 +91,7 @@ describe('section 3.3.1: picking a president', () => {
   })
 
   test('a president whose beat says that it has no majority does not count as heard', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     const ballot = chamber.core('alpha').lastTried
     if (ballot === null) throw new Error('nobody stood')
@@ -141,7 +141,7 @@ describe('section 3.3.1: picking a president', () => {
   })
 
   test('a president whose beats no majority answers resigns, and tells citizens what was under way', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.install('alpha', ['beta'])
     const transcript = chamber.transcriptOf(() => {
       chamber.petition('alpha', 'x')
@@ -167,7 +167,7 @@ alpha's clock ticks
     ['its loop', { lateMs: 600 }],
     ['its disk', { stalledMs: 600 }],
   ])('a president resigns when %s has stalled for an election time', (_, tick) => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.live(chamber.timing.electionMs, chanceOf(1))
     expect(chamber.presidents()).toEqual(['alpha'])
@@ -176,7 +176,7 @@ alpha's clock ticks
   })
 
   test('a priest whose disk is stalled keeps a president in office, also one whose own disk is', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     for (let ms = 300; ms < 2_000; ms += 50) {
       chamber.tick('beta', { stalledMs: ms })
@@ -189,7 +189,7 @@ alpha's clock ticks
   })
 
   test('a president resigns when decrees are under way and none passes for an election time', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'x')
     for (let i = 0; i < 12; i++) {
@@ -203,7 +203,7 @@ alpha's clock ticks
   })
 
   test('a president that took long to catch up has an election time for its first beats to be answered', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.petition('alpha', ...'abcdefgh')
     chamber.vote('alpha', 'beta')
@@ -229,7 +229,7 @@ alpha's clock ticks
   })
 
   test('learning from others that decrees under way have passed counts as progress', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'x', 'y')
     chamber.settle('alpha')
@@ -253,7 +253,7 @@ alpha's clock ticks
   })
 
   test('after a president has resigned, nobody waits for its ballot', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.preside('alpha', ['beta'])
@@ -269,7 +269,7 @@ alpha receives from gamma: Ask 9, holds up to 0
   })
 
   test('each priest draws its election time once for each president that it loses', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     chamber.deliver('alpha', 'beta', 'Beat')
     const asks = (ms: number, chance: number) => {
@@ -326,14 +326,14 @@ test('a higher promise left over from isolation does not depose the president, w
 })
 
 describe('partial connectivity: a priest that reaches a majority presides', () => {
-  const cutAllBut = (chamber: Chamber, kept: readonly (readonly [string, string])[]) => {
+  const cutAllBut = (chamber: CoreParliament, kept: readonly (readonly [string, string])[]) => {
     for (const [i, a] of chamber.names.entries())
       for (const b of chamber.names.slice(i + 1))
         if (!kept.some((pair) => pair.includes(a) && pair.includes(b))) chamber.cut(a, b)
   }
 
   /** A decree passes within a few election times, and after that nobody stands. */
-  function worksAndIsStable(chamber: Chamber, chance: () => number): void {
+  function worksAndIsStable(chamber: CoreParliament, chance: () => number): void {
     expect(pass(chamber, 'x', chance, 10 * TIMING.electionMs)).toBe(true)
     chamber.live(3 * TIMING.electionMs, chance)
     const settled = rounds(chamber)
@@ -421,7 +421,7 @@ describe('partial connectivity: a priest that reaches a majority presides', () =
 })
 
 test('a request to hand over does nothing at a follower, and is not kept by a candidate', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   const request = { type: 'Preside', name: nameOf('beta') } as const
   expect(chamber.core('gamma').step(request, chamber.now)).toEqual(noEffects())
   chamber.elect('alpha', ['beta'])

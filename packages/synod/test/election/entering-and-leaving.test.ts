@@ -1,9 +1,9 @@
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 
 /** Promises and ballots from before a restart, also with an old copy of the ledger. */
 
 test('a ballot is not continued after a restart, not even to repeat a BeginBallot', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.elect('alpha', ['beta'])
@@ -40,7 +40,7 @@ alpha stands for president in ballot 2:alpha
 })
 
 test('a priest that forgot a promise does not promise, vote, stand or confirm', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.preside('alpha', ['gamma'])
@@ -86,7 +86,7 @@ gamma receives from beta: Beat 1 of 9:beta; passed up to 0
 })
 
 test('an old copy of a ledger is detected even if it has grown since it was put back', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   chamber.quietly(() => {
     chamber.preside('alpha', ['gamma'])
     chamber.vote('alpha', 'gamma', 'beta')
@@ -110,7 +110,7 @@ test('an old copy of a ledger is detected even if it has grown since it was put 
 })
 
 test('a priest whose ledger is found to be an old copy while it asks for a president does not stand', () => {
-  const chamber = new Chamber()
+  const chamber = new CoreParliament()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.install('gamma', ['beta'])
@@ -138,8 +138,8 @@ gamma receives from beta: AskAnswer 1, hears nobody, holds up to 0
 })
 
 describe('after a start a priest promises nothing until peers could say that they remember more of its ledger', () => {
-  function started(): Chamber {
-    const chamber = new Chamber({ priests: 5, silent: true })
+  function started(): CoreParliament {
+    const chamber = new CoreParliament({ priests: 5, silent: true })
     chamber.elect('alpha', ['beta', 'gamma'])
     chamber.settle('alpha')
     chamber.crash('epsilon')
@@ -147,7 +147,7 @@ describe('after a start a priest promises nothing until peers could say that the
     return chamber
   }
 
-  function promises(chamber: Chamber): boolean {
+  function promises(chamber: CoreParliament): boolean {
     chamber.deliver('alpha', 'epsilon', 'NextBallot', { keep: true })
     chamber.settle('epsilon')
     return chamber.letters('epsilon', 'alpha', 'LastVote').length > 0
@@ -180,7 +180,7 @@ describe('after a start a priest promises nothing until peers could say that the
 
 describe('section 3.3.1: a president that leaves', () => {
   test('it hands over to a priest that holds all decrees, which stands without asking', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('gamma', ['alpha', 'beta'])
       chamber.deliverAll('gamma', 'alpha')
@@ -223,7 +223,7 @@ beta receives from gamma: Failed 1:gamma
   })
 
   test('a late Handover of a president that is not heard any more is ignored', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     const old = { round: 1, by: chamber.priestOf('alpha') }
     chamber.forge('alpha', 'beta', { type: 'Handover', ballot: old, heldTo: 0 })
@@ -233,7 +233,7 @@ beta receives from gamma: Failed 1:gamma
   })
 
   test('it stays until its own ledger holds what has passed, so that it can answer its citizens', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('gamma', ['alpha', 'beta'])
       chamber.petition('gamma', 'x')
@@ -266,7 +266,7 @@ gamma receives from itself: Voted 1:gamma: 2
   })
 
   test('it names no successor when everyone leaves', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('gamma', ['alpha', 'beta'])
     chamber.leave('gamma', { all: true })
     expect(chamber.isPresent('gamma')).toBe(false)
@@ -274,7 +274,7 @@ gamma receives from itself: Voted 1:gamma: 2
   })
 
   test('it finishes what is under way, but waits no longer than leaveMs', () => {
-    const chamber = new Chamber({ silent: true, timing: { leaveMs: 200 } })
+    const chamber = new CoreParliament({ silent: true, timing: { leaveMs: 200 } })
     chamber.preside('gamma', ['alpha', 'beta'])
     chamber.petition('gamma', 'x')
     chamber.leave('gamma')

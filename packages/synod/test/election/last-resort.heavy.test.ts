@@ -1,14 +1,14 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { LastResort } from '../../src/election/last-resort.js'
 import { nameOf, TIMING } from '../../src/index.js'
-import type { Chamber } from '../support/chamber.js'
+import type { CoreParliament } from '../support/core-parliament.js'
 import { living, presided, presidentOf, rounds } from '../support/scenarios.js'
 
 const chance = chanceOf(1)
-const presides = (chamber: Chamber, name: string) => () => chamber.presidents().join() === name
+const presides = (chamber: CoreParliament, name: string) => () => chamber.presidents().join() === name
 
 /** Gamma, which would win each tie by its name, is marked. */
-function marked(lastResorts = ['gamma'], priests = 3): Chamber {
+function marked(lastResorts = ['gamma'], priests = 3): CoreParliament {
   const chamber = living(priests, { lastResorts })
   chamber.live(3_000, chance, presided(chamber))
   chamber.live(300, chance)
@@ -16,7 +16,7 @@ function marked(lastResorts = ['gamma'], priests = 3): Chamber {
 }
 
 /** The president hands over for a citizen, whose last request reaches the new president only if `isAsked`. */
-function handOver(chamber: Chamber, name: string, isAsked = false): void {
+function handOver(chamber: CoreParliament, name: string, isAsked = false): void {
   const wish = { type: 'Preside', name: nameOf(name) } as const
   chamber.step(presidentOf(chamber), wish)
   expect(chamber.live(1_000, chance, presides(chamber, name))).toBe(true)
@@ -24,7 +24,7 @@ function handOver(chamber: Chamber, name: string, isAsked = false): void {
 }
 
 /** For how many seconds gamma goes on presiding. */
-function secondsInOffice(chamber: Chamber, ms = 25_000): number {
+function secondsInOffice(chamber: CoreParliament, ms = 25_000): number {
   const from = chamber.now
   chamber.live(ms, chance, () => presided(chamber)() && presidentOf(chamber) !== 'gamma')
   const seconds = Math.floor((chamber.now - from) / 1_000)

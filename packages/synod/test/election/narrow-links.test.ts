@@ -1,8 +1,8 @@
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 
 /** A president whose only lasting majority is held up by a large value. Each election would send that value again. */
 
-function presidesAfter(chamber: Chamber, ms: number, eachTick = () => {}): boolean {
+function presidesAfter(chamber: CoreParliament, ms: number, eachTick = () => {}): boolean {
   for (let left = ms; left > 0; left -= 50) {
     chamber.wait(50)
     chamber.tick('alpha')
@@ -12,7 +12,7 @@ function presidesAfter(chamber: Chamber, ms: number, eachTick = () => {}): boole
 }
 
 test('a priest whose LastVote is still arriving keeps a president in office, until its bytes stop', () => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta'])
   const began = chamber.now
   chamber.transit = (_, peer) =>
@@ -27,7 +27,7 @@ test.each<[string, boolean, (proposedAt: number, now: number) => number | null]>
   ['a stream that takes 99 ms', false, (_, now) => now - 99],
   ['a stream that takes 100 ms', true, (_, now) => now - 100],
 ])('while %s is on its way to the quick disk, a slow one is waited for: %p', (_, isHeld, sentAt) => {
-  const chamber = new Chamber({ silent: true })
+  const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')

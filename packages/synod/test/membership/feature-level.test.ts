@@ -4,7 +4,7 @@ import type { LegislatorContext } from '../../src/legislator-context.js'
 import { FeatureLevel } from '../../src/membership/feature-level.js'
 import { Rolls } from '../../src/membership/rolls-in-force.js'
 import type { ReplicaProgress } from '../../src/president/replica-progress.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, laterRollOvertakes, pass } from '../support/scenarios.js'
 
 const seat = (name: string, digit: string): Seat => ({
@@ -63,7 +63,7 @@ test('what a peer answered before it connected again does not count: it may run 
 })
 
 test('below the least level a president takes no petition, not even before its ballot has passed a decree', () => {
-  const chamber = new Chamber({ leastLevel: 2, latestLevel: 2 })
+  const chamber = new CoreParliament({ leastLevel: 2, latestLevel: 2 })
   chamber.preside('alpha', ['beta'])
   expect([chamber.level('alpha'), chamber.core('alpha').petitionRoom]).toEqual([1, 0])
   expect(chamber.live(10_000, chanceOf(1), () => chamber.core('alpha').petitionRoom > 0)).toBe(true)
@@ -71,7 +71,7 @@ test('below the least level a president takes no petition, not even before its b
 })
 
 test('a new president takes petitions only once its law has carried out a raise that it is bound to', () => {
-  const chamber = new Chamber({ latestLevel: 2 })
+  const chamber = new CoreParliament({ latestLevel: 2 })
   chamber.preside('alpha', ['beta', 'gamma'])
   chamber.vote('alpha', 'beta', 'gamma')
   for (const name of ['beta', 'gamma']) {
@@ -93,7 +93,7 @@ test('a new president takes petitions only once its law has carried out a raise 
 })
 
 test('a president that learns of a raise only from a later roll takes no petition until it has carried it out', () => {
-  const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, latestLevel: 2, silent: true })
+  const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, latestLevel: 2, silent: true })
   // alpha takes delta for an older program, so it does not raise the level by itself. The raise comes as decree 4.
   const memory = { remembers: 0, remembersBefore: 0, remembersLater: false }
   chamber.step('alpha', { type: 'PeerMet', peer: chamber.priestOf('delta'), ...memory, level: 1 })
@@ -112,7 +112,7 @@ test('a president that learns of a raise only from a later roll takes no petitio
 })
 
 test('a newcomer that a raise has locked out is not put on the roll, although it was ready just before', () => {
-  const chamber = new Chamber({ changesRoll: true, latestLevel: 2, alpha: 4, silent: true })
+  const chamber = new CoreParliament({ changesRoll: true, latestLevel: 2, alpha: 4, silent: true })
   chamber.crash('beta')
   chamber.restart('beta', { latestLevel: 1 })
   chamber.install('alpha', ['beta', 'gamma'])

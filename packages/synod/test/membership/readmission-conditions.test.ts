@@ -1,6 +1,6 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { birthOf, type Message, TIMING } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, catchUp, late, lose, losesGamma, pass, presidedOver } from '../support/scenarios.js'
 
 const OTHERS = ['beta', 'gamma']
@@ -9,18 +9,18 @@ const OTHERS = ['beta', 'gamma']
  * alpha presides, and gamma has lost its ledger. Its readmission by decree 2 is on its way, with the rest of the
  * window: decrees 3 and 4.
  */
-function changing(): Chamber {
-  const chamber = new Chamber({ alpha: 3, timing: TIMING, silent: true })
+function changing(): CoreParliament {
+  const chamber = new CoreParliament({ alpha: 3, timing: TIMING, silent: true })
   losesGamma(chamber)
   beat(chamber, 'alpha', ...OTHERS)
   if (chamber.letters('alpha', 'beta', 'BeginBallot').length !== 1) throw new Error('no change is under way')
   return chamber
 }
 
-const allCount = (chamber: Chamber) => chamber.names.every((name) => chamber.core(name).state === 'legislator')
+const allCount = (chamber: CoreParliament) => chamber.names.every((name) => chamber.core(name).state === 'legislator')
 
 test('decrees are not proposed together across the border of two rolls, also when the president has just begun to preside', () => {
-  const chamber = new Chamber({ priests: 5, alpha: 3, bounds: { pageBytes: 1 }, slowLaw: true, silent: true })
+  const chamber = new CoreParliament({ priests: 5, alpha: 3, bounds: { pageBytes: 1 }, slowLaw: true, silent: true })
   chamber.preside('alpha', ['beta', 'gamma'])
   for (const text of ['a', 'b', 'c', '']) {
     chamber.vote('alpha', 'beta', 'gamma')
@@ -64,7 +64,7 @@ test('decrees are not proposed together across the border of two rolls, also whe
 })
 
 describe('a president that stops at any step of a change of the roll', () => {
-  const steps: [string, (chamber: Chamber) => void][] = [
+  const steps: [string, (chamber: CoreParliament) => void][] = [
     ['before anyone voted, and nothing was written', () => {}],
     ['its own vote is written', (chamber) => chamber.settle('alpha')],
     ['chosen, and told to nobody', (chamber) => chamber.vote('alpha', 'beta')],
@@ -102,7 +102,7 @@ describe('a president that stops at any step of a change of the roll', () => {
 })
 
 test('when a president stops in the middle of the window after a change, the next one fills the rest at once', () => {
-  const chamber = new Chamber({ priests: 5, alpha: 8, silent: true, bounds: { pageBytes: 1 } })
+  const chamber = new CoreParliament({ priests: 5, alpha: 8, silent: true, bounds: { pageBytes: 1 } })
   chamber.install('alpha', ['beta', 'gamma'])
   lose(chamber, 'epsilon')
   beat(chamber, 'alpha', 'beta', 'gamma', 'epsilon')
@@ -124,7 +124,7 @@ test('when a president stops in the middle of the window after a change, the nex
 })
 
 test('a priest that lost its ledger while it was cut off for a thousand beats does not depose the president, and votes again', () => {
-  const chamber = new Chamber({ timing: TIMING, silent: true })
+  const chamber = new CoreParliament({ timing: TIMING, silent: true })
   const chance = chanceOf(15)
   expect(pass(chamber, 'a', chance)).toBe(true)
   const [president] = chamber.presidents()
@@ -161,13 +161,13 @@ const isChange = (message: Message) =>
   message.decrees.some((decree) => new TextDecoder().decode(decree).includes('readmit'))
 
 /** Whether this priest has sent a change of the roll that has not arrived. */
-const changes = (chamber: Chamber, from = 'alpha') =>
+const changes = (chamber: CoreParliament, from = 'alpha') =>
   chamber.letters(from, null, 'BeginBallot').filter(({ message }) => isChange(message)).length > 0
 
 /**
  * alpha presides, and decree 1 has passed. gamma has lost its ledger, has learnt decree 1 again, and asks for its seat.
  */
-function asking(chamber: Chamber, ...others: string[]): Chamber {
+function asking(chamber: CoreParliament, ...others: string[]): CoreParliament {
   const voters = others.length === 0 ? ['beta'] : others
   chamber.quietly(() => {
     chamber.preside('alpha', voters)
@@ -186,8 +186,8 @@ describe('a president that is told to leave', () => {
   /**
    * The ledger that gamma lost has just answered. Its seat is not given away until an election time later.
    */
-  function waiting(): Chamber {
-    const chamber = new Chamber()
+  function waiting(): CoreParliament {
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta', 'gamma'])
       beat(chamber, 'alpha', 'beta', 'gamma')
@@ -199,7 +199,7 @@ describe('a president that is told to leave', () => {
     })
     return chamber
   }
-  const beats = (chamber: Chamber, count: number) =>
+  const beats = (chamber: CoreParliament, count: number) =>
     chamber.quietly(() => {
       for (let n = 0; n < count; n++) beat(chamber, 'alpha', 'beta', 'gamma')
     })
@@ -220,7 +220,7 @@ describe('a president that is told to leave', () => {
 })
 
 test('a president begins no change of the roll before a decree of its own ballot has passed', () => {
-  const chamber = new Chamber({ priests: 5 })
+  const chamber = new CoreParliament({ priests: 5 })
   chamber.quietly(() => {
     chamber.install('alpha', ['beta', 'gamma'])
     // x is decree 2. alpha, beta and gamma vote for it, and gamma's vote arrives late.
@@ -264,7 +264,7 @@ beta receives from epsilon: SeatWanted, holds up to 0
 
 describe('changes of the roll that are refused or must wait', () => {
   test('without a majority of the changed roll the change waits, and this is reported', () => {
-    const chamber = asking(new Chamber({ priests: 5 }), 'beta', 'delta')
+    const chamber = asking(new CoreParliament({ priests: 5 }), 'beta', 'delta')
     chamber.quietly(() => {
       chamber.wait(chamber.timing.beatMs)
       chamber.tick('alpha')
@@ -293,7 +293,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('of two learners that cannot be readmitted now each is reported once', () => {
-    const chamber = new Chamber({ priests: 5 })
+    const chamber = new CoreParliament({ priests: 5 })
     chamber.quietly(() => {
       chamber.install('alpha', ['beta', 'gamma'])
       for (const name of ['delta', 'epsilon']) lose(chamber, name)
@@ -312,7 +312,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('a second change waits until the window of the first has passed', () => {
-    const chamber = new Chamber({ priests: 5, alpha: 3 })
+    const chamber = new CoreParliament({ priests: 5, alpha: 3 })
     chamber.quietly(() => {
       chamber.install('alpha', ['beta', 'gamma'])
       for (const name of ['delta', 'epsilon']) lose(chamber, name)
@@ -351,7 +351,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
 
   test('a seat whose holder is present is not given away', () => {
     for (const name of ['alpha', 'beta']) {
-      const chamber = asking(new Chamber())
+      const chamber = asking(new CoreParliament())
       for (let ms = 0; ms <= chamber.timing.electionMs; ms += chamber.timing.beatMs) {
         chamber.quietly(() => beat(chamber, 'alpha', 'beta'))
       }
@@ -363,8 +363,8 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('a learner whose name is not on the roll is not readmitted', () => {
-    const chamber = asking(new Chamber())
-    const [five] = [new Chamber({ priests: 5, silent: true })]
+    const chamber = asking(new CoreParliament())
+    const [five] = [new CoreParliament({ priests: 5, silent: true })]
     const wanted = { type: 'SeatWanted', heldTo: 1 } as const
     chamber.quietly(() => beat(chamber, 'alpha', 'beta'))
     chamber.arrive({ from: five.priestOf('epsilon'), to: chamber.priestOf('alpha').name, message: wanted }, true)
@@ -373,7 +373,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('a learner whose disk is stalled does not ask for a seat', () => {
-    const chamber = asking(new Chamber())
+    const chamber = asking(new CoreParliament())
     chamber.tick('gamma', { stalledMs: 300 })
     beat(chamber, 'alpha', 'beta')
     chamber.deliverAll('alpha', 'gamma', 'Beat')
@@ -384,7 +384,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('the same birth is proposed only once in a ballot, however often it asks', () => {
-    const chamber = asking(new Chamber({ alpha: 2 }))
+    const chamber = asking(new CoreParliament({ alpha: 2 }))
     const proposed = () =>
       chamber.transcriptOf(() => beat(chamber, 'alpha', 'beta', 'gamma')).match(/to give \w+ its vote back/g)?.length ??
       0
@@ -394,7 +394,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('petitions wait for a learner that has nearly caught up, but not for one that makes no progress', () => {
-    const chamber = asking(new Chamber({ alpha: 1 }))
+    const chamber = asking(new CoreParliament({ alpha: 1 }))
     chamber.quietly(() => beat(chamber, 'alpha', 'beta'))
     for (const text of ['a', 'b', 'c']) {
       chamber.petition('alpha', text)
@@ -417,7 +417,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('a birth that had a seat never gets another', () => {
-    const chamber = new Chamber({ alpha: 2, silent: true })
+    const chamber = new CoreParliament({ alpha: 2, silent: true })
     const old = chamber.priestOf('gamma')
     asking(chamber)
     for (let i = 0; i < 4; i++) {

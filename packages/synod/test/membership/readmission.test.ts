@@ -1,11 +1,11 @@
 import { birthOf, compareBallots, type Seat } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, catchUp, laterRollOvertakes, lose, losesGamma } from '../support/scenarios.js'
 
 const OTHERS = ['beta', 'gamma']
 
 /** alpha presides, and decree 1 has passed. gamma has lost its ledger, and has learnt decree 1 again. */
-function afterALoss(chamber: Chamber): void {
+function afterALoss(chamber: CoreParliament): void {
   chamber.quietly(() => {
     losesGamma(chamber)
     for (const name of chamber.names) chamber.settle(name)
@@ -13,14 +13,14 @@ function afterALoss(chamber: Chamber): void {
 }
 
 /** The messages of alpha are lost, and it repeats the first decree that is under way. */
-function sayAgainOneByOne(chamber: Chamber): void {
+function sayAgainOneByOne(chamber: CoreParliament): void {
   chamber.drop('alpha', null, 'BeginBallot')
   chamber.wait(1)
   beat(chamber, 'alpha', ...OTHERS)
 }
 
 /** The rest of the change: beta votes for its window, and gamma learns it. */
-function inForce(chamber: Chamber): void {
+function inForce(chamber: CoreParliament): void {
   chamber.quietly(() => {
     chamber.vote('alpha', 'beta')
     for (const _ of [1, 2]) {
@@ -34,7 +34,7 @@ function inForce(chamber: Chamber): void {
 
 describe('section 3.3.6: a priest that lost its ledger gets its seat back by decree', () => {
   test('it learns and asks for its seat at each beat, and the president proposes the change with the rest of the window', () => {
-    const chamber = new Chamber({ alpha: 3 })
+    const chamber = new CoreParliament({ alpha: 3 })
     afterALoss(chamber)
     const transcript = chamber.transcriptOf(() => beat(chamber, 'alpha', ...OTHERS))
     expect(transcript).toMatchInlineSnapshot(`
@@ -57,7 +57,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   })
 
   test('it learns of its seat, notes its incarnation and votes, and its vote counts alpha decrees after the change', () => {
-    const chamber = new Chamber({ alpha: 3, bounds: { pageBytes: 1 } })
+    const chamber = new CoreParliament({ alpha: 3, bounds: { pageBytes: 1 } })
     afterALoss(chamber)
     chamber.quietly(() => {
       beat(chamber, 'alpha', ...OTHERS)
@@ -96,7 +96,7 @@ gamma syncs
   })
 
   test('once its vote counts again, another priest may stop', () => {
-    const chamber = new Chamber({ alpha: 3 })
+    const chamber = new CoreParliament({ alpha: 3 })
     afterALoss(chamber)
     chamber.quietly(() => beat(chamber, 'alpha', ...OTHERS))
     inForce(chamber)
@@ -110,22 +110,22 @@ gamma syncs
 })
 
 /** A beat later alpha's clock ticks, and every message arrives. */
-function round(chamber: Chamber, president = 'alpha'): void {
+function round(chamber: CoreParliament, president = 'alpha'): void {
   chamber.wait(chamber.timing.beatMs)
   chamber.tick(president)
   chamber.settleAll()
 }
 
 /** alpha presides, decree 1 has passed, and gamma, whose ledger was lost, has its seat again and counts. */
-function readmitted(alpha = 2): Chamber {
-  const chamber = new Chamber({ alpha, silent: true })
+function readmitted(alpha = 2): CoreParliament {
+  const chamber = new CoreParliament({ alpha, silent: true })
   chamber.preside('alpha', ['beta'])
   chamber.settleAll()
   loseAndReadmit(chamber)
   return chamber
 }
 
-function loseAndReadmit(chamber: Chamber): void {
+function loseAndReadmit(chamber: CoreParliament): void {
   lose(chamber, 'gamma')
   chamber.drop(null, null)
   for (let ms = 0; ms <= chamber.timing.electionMs + 400; ms += chamber.timing.beatMs) round(chamber)
@@ -134,7 +134,7 @@ function loseAndReadmit(chamber: Chamber): void {
 
 describe('a priest with an empty ledger under an old name', () => {
   test('it does not promise, vote or stand before the law gives it a seat', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     lose(chamber, 'gamma')
     chamber.wait(chamber.timing.enterMs)
@@ -161,7 +161,7 @@ describe('a priest with an empty ledger under an old name', () => {
       'readmit gamma 0000000000000103',
       'olive-day',
     ])
-    const old = { ...chamber.priestOf('gamma'), birth: new Chamber({ silent: true }).priestOf('gamma').birth }
+    const old = { ...chamber.priestOf('gamma'), birth: new CoreParliament({ silent: true }).priestOf('gamma').birth }
     chamber.petition('alpha', 'x')
     chamber.settle('alpha')
     const { nextBal: ballot } = chamber.core('alpha')
@@ -199,7 +199,7 @@ test('a priest that loses its ledger twice gets a new incarnation each time, and
 })
 
 test('a priest that learns of two changes at once reports from which decree on its own seat counts', () => {
-  const chamber = new Chamber({ alpha: 3, priests: 5, silent: true })
+  const chamber = new CoreParliament({ alpha: 3, priests: 5, silent: true })
   chamber.install('alpha', ['beta', 'delta'])
   lose(chamber, 'gamma')
   const gamma = chamber.core('gamma')
@@ -228,7 +228,7 @@ test('a priest that learns of two changes at once reports from which decree on i
 
 test('a readmitted priest that restarts before its seat counts keeps its incarnation', () => {
   for (const kept of [true, false]) {
-    const chamber = new Chamber({ alpha: 3, bounds: { pageBytes: 1 }, silent: true })
+    const chamber = new CoreParliament({ alpha: 3, bounds: { pageBytes: 1 }, silent: true })
     chamber.install('alpha', ['beta'])
     lose(chamber, 'gamma')
     chamber.drop(null, null)
@@ -256,7 +256,7 @@ test('a readmitted priest that restarts before its seat counts keeps its incarna
 
 test('ballots of gamma and of gamma.2 are different ballots, and only the ledger with the seat may speak in them', () => {
   const chamber = readmitted()
-  const old = { ...chamber.priestOf('gamma'), birth: new Chamber({ silent: true }).priestOf('gamma').birth }
+  const old = { ...chamber.priestOf('gamma'), birth: new CoreParliament({ silent: true }).priestOf('gamma').birth }
   chamber.crash('alpha')
   chamber.drop(null, null)
   chamber.preside('gamma', ['beta'])
@@ -276,7 +276,7 @@ test('ballots of gamma and of gamma.2 are different ballots, and only the ledger
 })
 
 test('a president whose law is alpha decrees behind proposes nothing, since it does not know the roll', () => {
-  const chamber = new Chamber({ alpha: 2, slowLaw: true, silent: true })
+  const chamber = new CoreParliament({ alpha: 2, slowLaw: true, silent: true })
   chamber.install('alpha', ['beta'])
   expect(chamber.core('alpha').passedTo).toBe(1)
   const first = chamber.petition('alpha', 'a', 'b')
@@ -289,8 +289,8 @@ test('a president whose law is alpha decrees behind proposes nothing, since it d
 
 /** What binds a president that learns of a change of the roll only when it already presides (section 3.3.6). */
 describe('a president that presides already is bound by the LastVotes of a later roll', () => {
-  function learnsOfTheRoll(): Chamber {
-    const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 } })
+  function learnsOfTheRoll(): CoreParliament {
+    const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { pageBytes: 1 } })
     chamber.quietly(() => {
       laterRollOvertakes(chamber)
       chamber.drop(null, null)

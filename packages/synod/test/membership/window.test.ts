@@ -1,13 +1,13 @@
 import { NumberMap } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, catchUp, lose } from '../support/scenarios.js'
 
 const ALPHA = 1_024
 const OTHERS = ['beta', 'delta', 'epsilon'] as const
 
 /** alpha has proposed to give gamma its vote back, and died before it counted the votes for that window. */
-function diesDuringReadmission(): Chamber {
-  const chamber = new Chamber({ priests: 5, alpha: ALPHA, silent: true })
+function diesDuringReadmission(): CoreParliament {
+  const chamber = new CoreParliament({ priests: 5, alpha: ALPHA, silent: true })
   chamber.preside('alpha', OTHERS)
   chamber.vote('alpha', ...OTHERS)
   lose(chamber, 'gamma')

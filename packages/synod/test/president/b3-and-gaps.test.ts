@@ -14,7 +14,7 @@ import {
   Roll,
   type Seat,
 } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { presidedOver } from '../support/scenarios.js'
 
 const seats: Seat[] = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'].map((name, i) => ({
@@ -150,8 +150,8 @@ describe('a LastVote in pages covers only the numbers that its pages speak for',
 
 describe('a ballot while pages of a LastVote are missing', () => {
   /** alpha presided. beta voted for 1 and 3, but did not receive 2. gamma stands, and each page has one decree. */
-  function betaVotedFor1And3(): Chamber {
-    const chamber = new Chamber({ bounds: { pageBytes: 1 } })
+  function betaVotedFor1And3(): CoreParliament {
+    const chamber = new CoreParliament({ bounds: { pageBytes: 1 } })
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta'])
       for (const text of ['x', 'y']) chamber.petition('alpha', text)
@@ -246,7 +246,7 @@ gamma receives from beta: LastVote 1:gamma, for 1-2; passed up to 0; voted in 1:
   })
 
   test('a president fetches the decrees up to the passedTo of a LastVote without votes', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
         chamber.install('beta', ['alpha'])
@@ -291,7 +291,7 @@ gamma receives from alpha: Page: 1-2 olive-day, x; passed up to 2
 })
 
 test('pages that were made before and after passedTo moved are not taken for a complete LastVote', () => {
-  const chamber = new Chamber({ bounds: { pageBytes: 1 } })
+  const chamber = new CoreParliament({ bounds: { pageBytes: 1 } })
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
       chamber.preside('alpha', ['gamma'])
@@ -351,7 +351,7 @@ beta receives from gamma: LastVote 1:beta, for 2; passed up to 0; voted in 1:alp
 })
 
 /** x and y have passed as 2 and 3. Only alpha knows it, and its ledger has lost them. beta and gamma voted for them. */
-function lost(): Chamber {
+function lost(): CoreParliament {
   const chamber = presidedOver()
   chamber.petition('alpha', 'x', 'y')
   chamber.vote('alpha', 'beta', 'gamma')
@@ -368,7 +368,7 @@ function lost(): Chamber {
 }
 
 /** alpha receives the LastVote of one more priest. */
-function lastVoteOf(chamber: Chamber, name: string): void {
+function lastVoteOf(chamber: CoreParliament, name: string): void {
   chamber.deliver('alpha', name, 'NextBallot')
   chamber.settle(name)
   chamber.deliverAll(name, 'alpha', 'LastVote')
@@ -393,7 +393,7 @@ test('decrees lost to damage on the only priest that knows they passed are recov
 })
 
 /** gamma comes back with holes in the pages of its ledger. */
-function holed(): Chamber {
+function holed(): CoreParliament {
   const chamber = presidedOver()
   for (let n = 2; n <= 20; n++) {
     chamber.petition('alpha', `${n}`)
@@ -405,7 +405,7 @@ function holed(): Chamber {
   return chamber
 }
 
-const learntAnew = (chamber: Chamber, since: number): number[] =>
+const learntAnew = (chamber: CoreParliament, since: number): number[] =>
   chamber
     .ledger('gamma')
     .slice(since)

@@ -3,7 +3,7 @@ import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { BOUNDS, nameOf, TIMING } from '../../src/index.js'
 import type { LegislatorContext } from '../../src/legislator-context.js'
 import { CatchUpThrottle, CongestionWindow } from '../../src/president/flow-control.js'
-import type { Chamber, ChamberOptions } from '../support/chamber.js'
+import type { CoreParliament, CoreParliamentOptions } from '../support/core-parliament.js'
 import { presidedOver } from '../support/scenarios.js'
 
 const KIB = 1_024
@@ -67,7 +67,7 @@ test('proposals count towards the buffer of a needed follower before it reports 
 
 describe('a LastVote over a slow network', () => {
   /** beta has voted for 3 to 12 and lacks 2. alpha is gone, and gamma stands. */
-  function betaVotedForMuch(decree: string, bounds = {}): Chamber {
+  function betaVotedForMuch(decree: string, bounds = {}): CoreParliament {
     const chamber = presidedOver({ bounds })
     chamber.petition('alpha', 'lost')
     chamber.drop('alpha', 'beta')
@@ -83,7 +83,7 @@ describe('a LastVote over a slow network', () => {
   }
 
   /** beta receives the NextBallot. @returns how many decrees its answer has */
-  function decrees(chamber: Chamber): number {
+  function decrees(chamber: CoreParliament): number {
     chamber.deliver('gamma', 'beta', 'NextBallot', { keep: true })
     chamber.settle('beta')
     const pages = chamber.letters('beta', 'gamma', 'LastVote').map(({ message }) => message)
@@ -132,7 +132,7 @@ interface Told {
 }
 
 /** Like `live`, with a petition for the president every 20 ms. */
-function busy(chamber: Chamber, ms: number, until = () => false): Told {
+function busy(chamber: CoreParliament, ms: number, until = () => false): Told {
   const told: Told = { pauseMs: 0, keptMost: 0 }
   let passed = 0
   let passedAt = chamber.now
@@ -159,7 +159,7 @@ function busy(chamber: Chamber, ms: number, until = () => false): Told {
 }
 
 /** alpha presides, and these priests have missed many times what their buffers hold. */
-function farBehind(late: readonly string[], options: ChamberOptions = {}, gap = 200): Chamber {
+function farBehind(late: readonly string[], options: CoreParliamentOptions = {}, gap = 200): CoreParliament {
   const bounds = { aheadBytes: AHEAD, lagBytes: LAG, underWayBytes: LAG }
   const chamber = presidedOver({ alpha: 4_096, timing: { rankMs: 100 }, ...options, bounds })
   const others = chamber.names.filter((name) => !late.includes(name))
@@ -170,7 +170,7 @@ function farBehind(late: readonly string[], options: ChamberOptions = {}, gap = 
   return chamber
 }
 
-const isLevel = (chamber: Chamber) => () => {
+const isLevel = (chamber: CoreParliament) => () => {
   const held = chamber.names.filter((name) => chamber.isPresent(name)).map((name) => chamber.core(name).heldTo)
   return Math.max(...held) - Math.min(...held) < 5
 }

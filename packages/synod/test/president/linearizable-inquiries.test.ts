@@ -1,9 +1,9 @@
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, catchUp, laterRollOvertakes, lose } from '../support/scenarios.js'
 
 describe('section 3.3.4: inquiries that a majority confirms', () => {
   test('an inquiry is confirmed when a majority answers a beat that was sent after it came', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
@@ -27,7 +27,7 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 2
   })
 
   test('an answer to an earlier beat does not confirm it', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.deliver('alpha', 'beta', 'Beat')
@@ -44,7 +44,7 @@ alpha receives from beta: BeatAnswer 1 of 1:alpha, holds up to 0
   })
 
   test('many inquiries share a round, and those that come during it share the next', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
@@ -77,7 +77,7 @@ alpha receives from beta: BeatAnswer 3 of 1:alpha, holds up to 1
   })
 
   test('inquiries that can wait send no beat, and the next regular one confirms them', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
@@ -109,7 +109,7 @@ alpha is asked inquiry 4
   })
 
   test('an inquiry fails at a priest without a ballot, and waits while the priest tries one', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     const transcript = chamber.transcriptOf(() => {
       chamber.inquire('alpha')
       chamber.elect('alpha', ['beta'])
@@ -147,14 +147,14 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
   })
 
   test('the number of waiting inquiries is limited', () => {
-    const chamber = new Chamber({ silent: true, bounds: { inquiries: 2 } })
+    const chamber = new CoreParliament({ silent: true, bounds: { inquiries: 2 } })
     chamber.preside('alpha', ['beta'])
     const tags = [1, 2, 3].map(() => chamber.inquire('alpha'))
     expect([...chamber.failed.keys()]).toEqual(tags.slice(2))
   })
 
   test('inquiries that come together share the first round, as far as there is room', () => {
-    const chamber = new Chamber({ silent: true, bounds: { inquiries: 2 } })
+    const chamber = new CoreParliament({ silent: true, bounds: { inquiries: 2 } })
     chamber.install('alpha', ['beta'])
     chamber.drop(null, null)
     chamber.step('alpha', { type: 'Inquiry', tags: [1, 2, 3] })
@@ -164,7 +164,7 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
   })
 
   test('a parliament of one answers at once', () => {
-    const chamber = new Chamber({ priests: 1, silent: true })
+    const chamber = new CoreParliament({ priests: 1, silent: true })
     chamber.live(
       500,
       () => 0,
@@ -176,7 +176,7 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
 
 describe('an inquiry is never answered from an outdated law', () => {
   test('not before a decree of its own ballot has passed and the law has carried out all that the ballot was bound to', () => {
-    const chamber = new Chamber({ slowLaw: true })
+    const chamber = new CoreParliament({ slowLaw: true })
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta'])
       chamber.vote('alpha', 'beta', 'gamma')
@@ -215,7 +215,7 @@ gamma receives from beta: BeatAnswer 2 of 2:gamma, holds up to 2
   })
 
   test('a deposed president that does not know it yet is refused by a majority', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta'])
       chamber.vote('alpha', 'beta', 'gamma')
@@ -246,7 +246,7 @@ alpha receives from gamma: Refused Beat 1:alpha: promised 2:beta, and hears it
   })
 
   test('a priest that forgot its promise with an old copy of its ledger does not confirm the deposed president', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta'])
       chamber.vote('alpha', 'beta', 'gamma')
@@ -278,7 +278,7 @@ gamma receives from alpha: Beat 2 of 1:alpha, without a majority; passed up to 1
   })
 
   test('a round that began in one ballot is not confirmed by answers to the next one', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
@@ -323,7 +323,7 @@ alpha receives from beta: BeatAnswer 4 of 10:alpha, holds up to 0
 /** Who must confirm an inquiry while the roll changes (sections 3.3.4 and 3.3.6). */
 describe('inquiries while the roll changes', () => {
   test('a decree that the later roll passed in a lower ballot is not overlooked', () => {
-    const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 } })
+    const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { pageBytes: 1 } })
     let x = 0
     chamber.quietly(() => {
       x = laterRollOvertakes(chamber)
@@ -368,7 +368,7 @@ gamma receives from delta: BeatAnswer 3 of 1:gamma, holds up to 2
   })
 
   test('the roll for the next decree confirms, even if the law has not reached it yet', () => {
-    const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, slowLaw: true })
+    const chamber = new CoreParliament({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, slowLaw: true })
     const old = chamber.priestOf('epsilon')
     chamber.quietly(() => {
       chamber.install('alpha', ['beta', 'delta'])

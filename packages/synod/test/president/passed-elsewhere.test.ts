@@ -1,12 +1,12 @@
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import type { Ballot, Message } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 
 /** A ballot is told of each decree that passes in another's ballot, by whatever path its priest learns of it. */
 
 const TAG = 1_000
 
-class Duel extends Chamber {
+class Duel extends CoreParliament {
   petitionForX(isAnonymous: boolean): void {
     this.asked.set(TAG, 'x')
     this.step('alpha', { type: 'Petition', petitions: [{ decree: decreeOf('x'), tag: TAG, isAnonymous }] })
@@ -17,7 +17,7 @@ class Duel extends Chamber {
  * Alpha proposes x as number 3, which nobody else receives. Beta passes `theirs` there. Alpha still presides, because
  * beta's messages to it are in flight.
  */
-function deposed(theirs: string, isAnonymous = false): Chamber {
+function deposed(theirs: string, isAnonymous = false): CoreParliament {
   const chamber = new Duel({ silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.settleAll()
@@ -35,18 +35,18 @@ function deposed(theirs: string, isAnonymous = false): Chamber {
   return chamber
 }
 
-const ballotOfBeta = (chamber: Chamber) => chamber.core('beta').lastTried as Ballot
+const ballotOfBeta = (chamber: CoreParliament) => chamber.core('beta').lastTried as Ballot
 
-function tell(chamber: Chamber, from: string, to: string, message: Message): void {
+function tell(chamber: CoreParliament, from: string, to: string, message: Message): void {
   chamber.step(to, { type: 'Received', from: chamber.priestOf(from), message })
 }
 
 /** Alpha stands again, and has not yet promised its new ballot. */
-function goAbove(chamber: Chamber): void {
+function goAbove(chamber: CoreParliament): void {
   chamber.step('alpha', { type: 'GoAbove', ballot: ballotOfBeta(chamber) })
 }
 
-const announce = (chamber: Chamber) =>
+const announce = (chamber: CoreParliament) =>
   tell(chamber, 'beta', 'alpha', { type: 'Success', ballot: ballotOfBeta(chamber), upTo: 3 })
 
 test.each(['follows', 'overtakes'])(
@@ -64,7 +64,7 @@ test.each(['follows', 'overtakes'])(
 )
 
 /** Alpha fetches the decrees that beta has passed. */
-function fetch(chamber: Chamber, texts: string[]): void {
+function fetch(chamber: CoreParliament, texts: string[]): void {
   tell(chamber, 'gamma', 'alpha', { type: 'Page', from: 3, decrees: texts.map(decreeOf), passedTo: 3 })
 }
 
@@ -79,7 +79,7 @@ test.each([
 })
 
 test('a president learns from a commit index that its next number has passed, and resigns', () => {
-  const chamber = new Chamber({ priests: 5, silent: true })
+  const chamber = new CoreParliament({ priests: 5, silent: true })
   const rest = ['gamma', 'delta', 'epsilon']
   const forget = () => chamber.drop(null, null)
   const fetchFrom = (name: string, from: string) => {

@@ -9,13 +9,13 @@ import {
   nameOf,
   type Seat,
 } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { late } from '../support/scenarios.js'
 
 test.each(['looks at the clock first', 'is heard with its beats first', 'is heard with its ballots first'])(
   'a president that is deposed while it sleeps, and %s when it wakes, passes and confirms nothing',
   (how) => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])
     chamber.settleAll()
     const old = chamber.core('alpha').nextBal
@@ -198,7 +198,7 @@ test('a ledger that lost its seat before it noted that it had one is in doubt', 
 
 describe('a ballot that was raised above a higher promise left over from isolation', () => {
   test('it carries on with the petitions that were under way', () => {
-    const chamber = new Chamber()
+    const chamber = new CoreParliament()
     chamber.quietly(() => {
       chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
@@ -238,8 +238,8 @@ alpha receives from beta: LastVote 10:alpha, for 2 on; passed up to 0; no vote
   })
 
   /** alpha presides in 1:alpha with x under way as 2; gamma presided meanwhile, and voted for y as 2 in 2:gamma. */
-  function xUnderWay(): Chamber {
-    const chamber = new Chamber({ priests: 5 })
+  function xUnderWay(): CoreParliament {
+    const chamber = new CoreParliament({ priests: 5 })
     chamber.quietly(() => {
       chamber.preside('alpha', ['beta', 'delta'])
       chamber.vote('alpha', 'beta', 'gamma')
@@ -258,7 +258,7 @@ alpha receives from beta: LastVote 10:alpha, for 2 on; passed up to 0; no vote
   }
 
   /** alpha, whose earlier beats a majority answers late, goes above the ballot of gamma. */
-  function raise(chamber: Chamber): void {
+  function raise(chamber: CoreParliament): void {
     for (const name of ['beta', 'delta']) chamber.deliver(name, 'alpha', 'BeatAnswer')
     const refused = { type: 'Refused', of: 'BeginBallot', hears: false } as const
     const promised = { round: 2, by: chamber.priestOf('gamma') }
@@ -322,7 +322,7 @@ alpha syncs
 })
 
 /** When alpha sends beats within this time, in ms, while the others answer. */
-function beats(chamber: Chamber, ms: number): number[] {
+function beats(chamber: CoreParliament, ms: number): number[] {
   const at: number[] = []
   for (const end = chamber.now + ms; chamber.now < end; ) {
     chamber.wait(10)
@@ -337,7 +337,7 @@ const gaps = (at: readonly number[]) => at.slice(1).map((ms, i) => ms - (at[i] ?
 
 describe('a quiet parliament', () => {
   test('after an election time without decrees there is a beat every 150 ms, and nobody else stands', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.settleAll()
     expect(gaps(beats(chamber, 500)).every((gap) => gap === 50)).toBe(true)
@@ -348,7 +348,7 @@ describe('a quiet parliament', () => {
   })
 
   test('with the first petition there is a beat every 50 ms again', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta', 'gamma'])
     chamber.settleAll()
     beats(chamber, 1_000)

@@ -1,12 +1,12 @@
 import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import type { Event } from '../../src/events.js'
-import type { Chamber } from '../support/chamber.js'
+import type { CoreParliament } from '../support/core-parliament.js'
 import { beat, lose, presidedOver } from '../support/scenarios.js'
 
 describe('a priest far behind', () => {
   /** alpha presides, and gamma has missed so many decrees that it lags. */
-  function lagging(options: ConstructorParameters<typeof Chamber>[0] = {}): Chamber {
+  function lagging(options: ConstructorParameters<typeof CoreParliament>[0] = {}): CoreParliament {
     const chamber = presidedOver({ alpha: 8, ...options })
     for (let n = 0; n < 30; n++) {
       chamber.petition('alpha', 'x')
@@ -19,7 +19,7 @@ describe('a priest far behind', () => {
   }
 
   /** Lets so many beats go by, with their answers. */
-  function beats(chamber: Chamber, count: number): void {
+  function beats(chamber: CoreParliament, count: number): void {
     for (let n = 0; n < count; n++) {
       chamber.wait(50)
       chamber.tick('alpha')
@@ -31,7 +31,7 @@ describe('a priest far behind', () => {
     }
   }
 
-  const told = (chamber: Chamber) => {
+  const told = (chamber: CoreParliament) => {
     chamber.drop(null, null)
     chamber.petition('alpha', 'new')
     const names = chamber.names.filter((name) => chamber.letters('alpha', name, 'BeginBallot').length > 0)
@@ -75,7 +75,7 @@ test('a learner that lags is sent no new decrees either', () => {
 })
 
 /** alpha presides, and enough decrees have passed for a priest to lack 100 of them. */
-function parliament(): Chamber {
+function parliament(): CoreParliament {
   const chamber = presidedOver({ alpha: 16 })
   for (let n = 0; n < 10; n++) {
     chamber.petition('alpha', ...new Array(10).fill('x'))
@@ -85,7 +85,7 @@ function parliament(): Chamber {
 }
 
 /** The priest answers a beat. @returns whether alpha takes petitions then */
-function answers(chamber: Chamber, name: string, { lawBehind = 0, lacks = 0 }): boolean {
+function answers(chamber: CoreParliament, name: string, { lawBehind = 0, lacks = 0 }): boolean {
   const { lastTried: ballot, passedTo } = chamber.core('alpha')
   if (ballot === null) throw new Error('alpha does not preside')
   const heldTo = passedTo - lacks
@@ -96,7 +96,7 @@ function answers(chamber: Chamber, name: string, { lawBehind = 0, lacks = 0 }): 
 }
 
 /** Nobody answers until nobody counts as present any more. */
-const silence = (chamber: Chamber) => chamber.wait(chamber.timing.electionMs)
+const silence = (chamber: CoreParliament) => chamber.wait(chamber.timing.electionMs)
 
 test('petitions do not wait for the law of a priest that is gone', () => {
   const chamber = parliament()
@@ -210,7 +210,7 @@ describe.each<{ what: string; event: Event }>([
    * alpha gets a petition every 10 ms whenever it takes one.
    * @returns whether `until` held within this time
    */
-  const petitioned = (chamber: Chamber, ms: number, until: () => boolean) =>
+  const petitioned = (chamber: CoreParliament, ms: number, until: () => boolean) =>
     chamber.live(ms, chanceOf(22), () => {
       if (until()) return true
       if (chamber.core('alpha').petitionRoom > 0) chamber.petition('alpha', 'x')

@@ -1,11 +1,11 @@
-import type { Chamber } from '../support/chamber.js'
+import type { CoreParliament } from '../support/core-parliament.js'
 import { beat, late, presidedOver } from '../support/scenarios.js'
 
 // In each schedule alpha believes that it presides, although gamma has passed a write. A read at alpha may stay
 // unanswered, but must not be confirmed as of a decree before that write.
 
 /** Gamma takes over with beta's promise, unnoticed by alpha. Returns the number of gamma's write. */
-function writeBehindAlpha(chamber: Chamber): number {
+function writeBehindAlpha(chamber: CoreParliament): number {
   chamber.drop(null, null)
   chamber.install('gamma', ['beta'])
   const x = chamber.petition('gamma', 'x')
@@ -17,7 +17,7 @@ function writeBehindAlpha(chamber: Chamber): number {
 }
 
 /** Beta answers a heartbeat of alpha. Returns a function that delivers the answer. */
-function delayedAnswer(chamber: Chamber): () => void {
+function delayedAnswer(chamber: CoreParliament): () => void {
   beat(chamber, 'alpha')
   chamber.deliverAll('alpha', 'beta', 'Beat')
   const answers = chamber.letters('beta', 'alpha', 'BeatAnswer')
@@ -25,7 +25,7 @@ function delayedAnswer(chamber: Chamber): () => void {
   return late(chamber, answers)
 }
 
-function expectCurrent(chamber: Chamber, read: number, write: number): void {
+function expectCurrent(chamber: CoreParliament, read: number, write: number): void {
   expect(chamber.confirmed.get(read) ?? write).toBeGreaterThanOrEqual(write)
 }
 

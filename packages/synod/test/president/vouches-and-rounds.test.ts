@@ -1,17 +1,22 @@
 import { type Ballot, birthOf, type Identity } from '../../src/index.js'
-import { Chamber } from '../support/chamber.js'
+import { CoreParliament } from '../support/core-parliament.js'
 import { beat, lose, presidedOver } from '../support/scenarios.js'
 
 const TAG = 1_000
 
-function ballotAt(chamber: Chamber, name: string): Ballot {
+function ballotAt(chamber: CoreParliament, name: string): Ballot {
   const ballot = chamber.core(name).presidingBallot
   if (ballot === null) throw new Error(`${name} hears no president`)
   return ballot
 }
 
 /** @returns the number as of which alpha confirms the inquiry at once, if it does */
-function askWith(chamber: Chamber, by: Identity, ballot = ballotAt(chamber, 'alpha'), tag = TAG): number | undefined {
+function askWith(
+  chamber: CoreParliament,
+  by: Identity,
+  ballot = ballotAt(chamber, 'alpha'),
+  tag = TAG,
+): number | undefined {
   chamber.drop(null, null)
   chamber.step('alpha', { type: 'Inquiry', tags: [], vouched: [{ tag, vouch: { by, ballot } }] })
   return chamber.confirmed.get(tag)
@@ -33,11 +38,11 @@ describe('a follower vouches', () => {
   })
 
   test.each([
-    ['its ledger is in doubt', (chamber: Chamber) => chamber.step('beta', { type: 'Doubt', why: 'a test' })],
-    ['it has lost its ledger', (chamber: Chamber) => lose(chamber, 'beta')],
+    ['its ledger is in doubt', (chamber: CoreParliament) => chamber.step('beta', { type: 'Doubt', why: 'a test' })],
+    ['it has lost its ledger', (chamber: CoreParliament) => lose(chamber, 'beta')],
     [
       'it has not met its peers since its start',
-      (chamber: Chamber) => {
+      (chamber: CoreParliament) => {
         chamber.crash('beta')
         chamber.restart('beta', { meets: false })
       },
@@ -87,13 +92,13 @@ describe('a vouch', () => {
   })
 
   test('is not enough before a decree of the ballot has passed', () => {
-    const chamber = new Chamber({ silent: true })
+    const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])
     expect(askWith(chamber, chamber.priestOf('beta'))).toBeUndefined()
   })
 
   test('counts on the roll of the next decree, also if the law has not reached that', () => {
-    const chamber = new Chamber({ silent: true, alpha: 2, bounds: { pageBytes: 1 }, slowLaw: true })
+    const chamber = new CoreParliament({ silent: true, alpha: 2, bounds: { pageBytes: 1 }, slowLaw: true })
     const old = chamber.priestOf('gamma')
     chamber.install('alpha', ['beta'])
     chamber.apply('alpha')
@@ -118,7 +123,7 @@ describe('a vouch', () => {
 
 describe('rounds of beats', () => {
   /** Alpha has seen rounds that took so long. */
-  function afterRoundsOf(ms: number, options = {}): Chamber {
+  function afterRoundsOf(ms: number, options = {}): CoreParliament {
     const chamber = presidedOver(options)
     for (let i = 0; i < 4; i++) {
       chamber.inquire('alpha')
@@ -130,7 +135,7 @@ describe('rounds of beats', () => {
     chamber.confirmed.clear()
     return chamber
   }
-  const beats = (chamber: Chamber) => chamber.letters('alpha', 'beta', 'Beat').length
+  const beats = (chamber: CoreParliament) => chamber.letters('alpha', 'beta', 'Beat').length
 
   test.each([
     [9, 1],

@@ -1,10 +1,10 @@
 import { TIMING } from '../../src/index.js'
-import { Chamber, type ChamberOptions } from './chamber.js'
+import { CoreParliament, type CoreParliamentOptions } from './core-parliament.js'
 import type { Letter } from './scripted-parliament.js'
 
 /** A parliament in which alpha presides over beta and gamma, and one decree has passed. */
-export function presidedOver(options: ChamberOptions = {}): Chamber {
-  const chamber = new Chamber({ silent: true, ...options })
+export function presidedOver(options: CoreParliamentOptions = {}): CoreParliament {
+  const chamber = new CoreParliament({ silent: true, ...options })
   chamber.install('alpha', ['beta', 'gamma'])
   chamber.settleAll()
   chamber.wait(chamber.timing.passedToMs)
@@ -14,13 +14,13 @@ export function presidedOver(options: ChamberOptions = {}): Chamber {
 }
 
 /** A parliament that runs by itself, with the timing of a real one. */
-export function living(priests: number, options: ChamberOptions = {}): Chamber {
-  return new Chamber({ priests, timing: TIMING, silent: true, ...options })
+export function living(priests: number, options: CoreParliamentOptions = {}): CoreParliament {
+  return new CoreParliament({ priests, timing: TIMING, silent: true, ...options })
 }
 
-export const presided = (chamber: Chamber) => () => chamber.presidents().length === 1
+export const presided = (chamber: CoreParliament) => () => chamber.presidents().length === 1
 
-export function presidentOf(chamber: Chamber): string {
+export function presidentOf(chamber: CoreParliament): string {
   const [president, other] = chamber.presidents()
   if (president === undefined || other !== undefined)
     throw new Error(`${chamber.presidents().join(' ') || 'nobody'} presides`)
@@ -28,11 +28,11 @@ export function presidentOf(chamber: Chamber): string {
 }
 
 /** The highest round that any priest has tried. */
-export const rounds = (chamber: Chamber) =>
+export const rounds = (chamber: CoreParliament) =>
   Math.max(...chamber.names.map((name) => chamber.core(name).lastTried?.round ?? 0))
 
 /** Sends a petition to the president, again and again until it passes. */
-export function pass(chamber: Chamber, text: string, chance: () => number, ms = 10_000): boolean {
+export function pass(chamber: CoreParliament, text: string, chance: () => number, ms = 10_000): boolean {
   let tag: number | null = null
   return chamber.live(ms, chance, () => {
     if (tag !== null && chamber.answered.has(tag)) return true
@@ -44,14 +44,14 @@ export function pass(chamber: Chamber, text: string, chance: () => number, ms = 
 }
 
 /** The priest loses its ledger, and comes back with a new birth. */
-export function lose(chamber: Chamber, name: string): void {
+export function lose(chamber: CoreParliament, name: string): void {
   chamber.crash(name)
   chamber.wipe(name)
   chamber.restart(name)
 }
 
 /** A beat later the president's clock ticks, these others receive its beat, and it receives their answers. */
-export function beat(chamber: Chamber, president: string, ...others: string[]): void {
+export function beat(chamber: CoreParliament, president: string, ...others: string[]): void {
   chamber.wait(chamber.timing.beatMs)
   chamber.tick(president)
   for (const other of others) {
@@ -61,7 +61,7 @@ export function beat(chamber: Chamber, president: string, ...others: string[]): 
 }
 
 /** The priest asks for one page, and gets it. */
-export function catchUp(chamber: Chamber, name: string, from: string): void {
+export function catchUp(chamber: CoreParliament, name: string, from: string): void {
   chamber.deliverAll(name, from, 'PageWanted')
   chamber.settle(from)
   chamber.deliverAll(from, name, 'Page')
@@ -71,7 +71,7 @@ export function catchUp(chamber: Chamber, name: string, from: string): void {
 /**
  * alpha presides by beta's LastVote, and decree 1 has passed. gamma has lost its ledger, and has learnt decree 1 again.
  */
-export function losesGamma(chamber: Chamber): void {
+export function losesGamma(chamber: CoreParliament): void {
   chamber.preside('alpha', ['beta'])
   chamber.vote('alpha', 'beta')
   lose(chamber, 'gamma')
@@ -82,7 +82,7 @@ export function losesGamma(chamber: Chamber): void {
 }
 
 /** Delays messages: they are removed now, and put back on their way by the function that is returned. */
-export function late(chamber: Chamber, letters: readonly Letter[]): () => void {
+export function late(chamber: CoreParliament, letters: readonly Letter[]): () => void {
   for (const letter of letters) chamber.lose(letter)
   return () => void chamber.pool.push(...letters)
 }
@@ -100,7 +100,7 @@ export function late(chamber: Chamber, letters: readonly Letter[]): () => void {
  * @param x the text of decree 4
  * @returns the tag of x
  */
-export function laterRollOvertakes(chamber: Chamber, x = 'x'): number {
+export function laterRollOvertakes(chamber: CoreParliament, x = 'x'): number {
   chamber.preside('alpha', ['beta', 'delta'])
   chamber.vote('alpha', 'beta', 'delta')
   beat(chamber, 'alpha', 'beta', 'gamma', 'delta', 'epsilon')

@@ -1,4 +1,4 @@
-import { addressFields, hrefOf, placeNow } from './place.js'
+import { addressFields, hrefOf, routeNow } from './route.js'
 
 /** The credentials in a link that a command printed. */
 export interface Credentials {
@@ -46,7 +46,7 @@ export class Access implements Credentials {
 
   keep({ token = this.token, secret = this.secret }: Partial<Credentials>): void {
     Object.assign(this, { token, secret })
-    history.replaceState({ token, secret }, '', hrefOf(placeNow()))
+    history.replaceState({ token, secret }, '', hrefOf(routeNow()))
   }
 
   /** @param onOffer is called for each tab that answers, and never if there is none */

@@ -15,7 +15,7 @@ import { countOf, countText, oneLine } from '../../live/value-texts.js'
 import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { AccountsPanel } from './accounts.js'
 import { pageTurns } from './list-view.js'
-import { link, notePlace, type Place, runbookLink } from './place.js'
+import { link, noteRoute, type Route, runbookLink } from './route.js'
 import { askToSlowClient } from './slow-down.js'
 import { RATES, rateCells, warning } from './teams.js'
 
@@ -135,7 +135,7 @@ export class ClientsView {
     this.onChange = onChange
     this.order.onchange = () => this.turnTo(0)
     this.input.oninput = () => {
-      notePlace({ view: 'clients', prefix: this.prefix, team: this.team })
+      noteRoute({ view: 'clients', prefix: this.prefix, team: this.team })
       this.turnTo(0)
     }
     const bar = html('div', { class: 'tools' }, html('label', { class: 'prefix' }, 'Find', this.input), this.order)
@@ -146,7 +146,7 @@ export class ClientsView {
     return this.input.value
   }
 
-  open({ prefix = '', team }: Place): void {
+  open({ prefix = '', team }: Route): void {
     this.team = team
     this.use.openings += 1
     this.input.value = prefix

@@ -10,7 +10,7 @@ import { button, byId, type Child, html, remark, table } from '../elements.js'
 import { createKey, editKey } from './editor.js'
 import { ListView } from './list-view.js'
 import { showDeleted, showFolderPast, showKeyPast } from './past.js'
-import { hrefOf, link, notePlace, type Place, placeNow } from './place.js'
+import { hrefOf, link, noteRoute, type Route, routeNow } from './route.js'
 import { SizesPanel } from './sizes.js'
 
 /** How long a changed row stays highlighted. */
@@ -25,7 +25,7 @@ export class KeysView extends ListView<KeyPage, string> {
    * The key or history that the URL asks to open. It waits until all priests were polled, since the read level depends
    * on whether there is a majority.
    */
-  private wanted: Place | null = null
+  private wanted: Route | null = null
   /** The key that is being read for the editor. */
   private opening: string | null = null
 
@@ -35,7 +35,7 @@ export class KeysView extends ListView<KeyPage, string> {
     byId('keys').lastElementChild?.before(this.sizes.element)
   }
 
-  override open(place: Place): void {
+  override open(place: Route): void {
     super.open(place)
     this.wanted = place
   }
@@ -124,9 +124,9 @@ export class KeysView extends ListView<KeyPage, string> {
   }
 
   /** Adds the dialog's key to the URL while it is open, so that the link can be shared. */
-  private noteWhileOpen(what: Pick<Place, 'key' | 'history'>, dialog: HTMLDialogElement): void {
+  private noteWhileOpen(what: Pick<Route, 'key' | 'history'>, dialog: HTMLDialogElement): void {
     const note = (shown: typeof what) =>
-      placeNow().view === 'keys' && notePlace({ view: 'keys', prefix: this.prefix, ...shown })
+      routeNow().view === 'keys' && noteRoute({ view: 'keys', prefix: this.prefix, ...shown })
     note(what)
     dialog.addEventListener('close', () => note({}))
   }

@@ -6,7 +6,7 @@ import { RefreshedAnswer } from '../../live/refreshed-answer.js'
 import { mayWrite, topFolders } from '../../live/team.js'
 import { oneLine } from '../../live/value-texts.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
-import { link, notePlace, type Place } from './place.js'
+import { link, noteRoute, type Route } from './route.js'
 
 const RETRY_MS = 2_000
 
@@ -47,7 +47,7 @@ export abstract class ListView<T, P> {
     this.input = html('input', { type: 'search', placeholder: 'all', spellcheck: 'false', autocomplete: 'off' })
     this.input.oninput = () => {
       this.narrowTo(this.input.value)
-      notePlace({ view: id, prefix: this.prefix })
+      noteRoute({ view: id, prefix: this.prefix })
     }
     this.reading = this.readingOf()
     this.bar = html(
@@ -71,7 +71,7 @@ export abstract class ListView<T, P> {
     return []
   }
 
-  open({ prefix = '' }: Place): void {
+  open({ prefix = '' }: Route): void {
     if (prefix === this.prefix) return
     this.input.value = prefix
     // The clicked link disappears with the old list, so move the focus.

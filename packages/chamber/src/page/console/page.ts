@@ -26,9 +26,9 @@ import { showHappenings, showStore } from './health.js'
 import { HourPanel } from './hour-panel.js'
 import { KeysView } from './keys-view.js'
 import { LocksView } from './locks-view.js'
-import { hrefOf, placeNow } from './place.js'
 import { about, actionsFor } from './priest-actions.js'
 import { showMachines, showPriests } from './priests.js'
+import { hrefOf, routeNow } from './route.js'
 import { showTeams } from './teams.js'
 import { showAdvice, showBanner, showParliament } from './verdict.js'
 import { WritesPanel } from './writes.js'
@@ -162,7 +162,7 @@ class LivePage {
 
   /** Shows the view named in the URL. Without an accepted secret, shows the first view, which has the login form. */
   private showView(): void {
-    const place = placeNow()
+    const place = routeNow()
     const views = this.facts.isRelayed ? OPERATORS_VIEWS : LEARNERS_VIEWS
     const [first = ''] = Object.keys(views)
     const view = this.follower !== null && Object.hasOwn(views, place.view) ? place.view : first

@@ -6,7 +6,7 @@ import { circumstancesOf } from '../../live/use-reading.js'
 import { oneLine } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog } from './dialog.js'
-import { hrefOf } from './place.js'
+import { hrefOf } from './route.js'
 
 // The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
 

@@ -6,7 +6,7 @@ import { type RefusedTeam, refusalText } from '../../live/refused-writes.js'
 import { countText, oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
 import { byId, type Child, html, patch, remark } from '../elements.js'
-import { link } from './place.js'
+import { link } from './route.js'
 
 // The overview's panel of team usage and limits, and the rate cells shared by the account and client tables.
 

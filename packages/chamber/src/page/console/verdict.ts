@@ -4,7 +4,7 @@ import type { Advice } from '../../live/reach-advice.js'
 import { oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
 import { byId, html, patch } from '../elements.js'
-import { runbookLink } from './place.js'
+import { runbookLink } from './route.js'
 
 // Shows the parliament's id and hosts above every view.
 

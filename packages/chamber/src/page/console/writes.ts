@@ -8,7 +8,7 @@ import { authorText, countText, dateText, oneLine } from '../../live/value-texts
 import { shortNumber } from '../../scene/labels.js'
 import { button, byId, type Child, html, patch, remark } from '../elements.js'
 import { showKeyPast } from './past.js'
-import { link } from './place.js'
+import { link } from './route.js'
 
 const DECREES_SHOWN = 40
 const LINES_SHOWN = 8

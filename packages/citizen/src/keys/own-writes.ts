@@ -1,6 +1,6 @@
 import type { ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
-import type { Watched } from '../watches/watch.js'
+import type { Watched } from '../options.js'
 
 /** An inclusive range of decree numbers. */
 export interface Span {

@@ -10,7 +10,7 @@ export type { KeyState }
 const TURNS_PER_READ = 5
 
 /** A call's place in the queues of its keys. The call's turn begins when it is first in all of them. */
-export interface Turn {
+export interface QueueTicket {
   /** Resolves when this call is first in all its queues, or has left them. */
   readonly begun: Promise<unknown>
   hasBegun(): boolean
@@ -46,7 +46,7 @@ export interface Following {
   handOn(write: SentWrite | null): void
 }
 
-interface Place {
+interface QueueEntry {
   readonly queue: Queue
   readonly begun: Promise<void>
   readonly begin: () => void
@@ -57,11 +57,11 @@ interface Place {
 
 interface Queue {
   /** In the order of the calls. */
-  readonly places: Set<Place>
+  readonly places: Set<QueueEntry>
   entered: number
   latest?: KeyState
   /** The current pipeline of updates, whose members are at the front of `places`. Null once they have all left. */
-  chain: Chain<Place> | null
+  chain: Chain<QueueEntry> | null
 }
 
 /**
@@ -69,12 +69,12 @@ interface Queue {
  * concurrently, they would all read the same version. Only one could succeed, and each of the others would waste a
  * decree.
  */
-export class Turns {
+export class KeyQueues {
   /** The non-empty queues, by key. Each parliament has its own, since a queue hands values on to its later calls. */
   readonly #queues = new WeakMap<Era, Map<string, Queue>>()
 
   /** Enters the queues of all `keys` in one step, so calls have the same order in each and cannot deadlock. */
-  enter(keys: readonly string[], parliament: Era): Turn {
+  enter(keys: readonly string[], parliament: Era): QueueTicket {
     const queues = this.#queues.get(parliament) ?? new Map<string, Queue>()
     this.#queues.set(parliament, queues)
     const places = new Map([...new Set(keys)].map((key, i) => [key, this.#placeFor(queues, key, i === 0)]))
@@ -111,7 +111,7 @@ export class Turns {
     }
   }
 
-  #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): Place {
+  #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): QueueEntry {
     const queue: Queue = queues.get(key) ?? { places: new Set(), entered: 0, chain: null }
     queues.set(key, queue)
     let begin = () => {}
@@ -124,7 +124,7 @@ export class Turns {
     return place
   }
 
-  #leave(queues: Map<string, Queue>, key: string, place: Place): void {
+  #leave(queues: Map<string, Queue>, key: string, place: QueueEntry): void {
     const { queue } = place
     if (!queue.places.delete(place)) return
     place.begin()
@@ -162,6 +162,6 @@ function extendChain(queue: Queue): void {
   }
 }
 
-const firstOf = ({ places }: Queue): Place | undefined => places.values().next().value
+const firstOf = ({ places }: Queue): QueueEntry | undefined => places.values().next().value
 
-const isFirst = (place: Place): boolean => firstOf(place.queue) === place
+const isFirst = (place: QueueEntry): boolean => firstOf(place.queue) === place

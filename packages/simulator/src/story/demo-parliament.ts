@@ -30,8 +30,8 @@ export interface Letter {
   readonly message: Message
 }
 
-/** An event in the {@link Chamber} with its full content, for visualizations. Election messages are left out. */
-export type ChamberEvent =
+/** An event in the {@link DemoParliament} with its full content, for visualizations. Election messages are left out. */
+export type DemoEvent =
   /** The priest has started with only what its ledger holds. It knows the decrees up to `passedTo` to have passed. */
   | { readonly type: 'entered'; readonly priest: Name; readonly passedTo: number }
   | { readonly type: 'left'; readonly priest: Name }
@@ -47,7 +47,7 @@ export type ChamberEvent =
 /** Messages that elect and keep a president. The story omits them, since it picks the president at random. */
 const ELECTION_MESSAGES: ReadonlySet<Message['type']> = new Set(['Ask', 'AskAnswer', 'Beat', 'BeatAnswer'])
 
-export interface ChamberOptions {
+export interface DemoOptions {
   readonly names: readonly Name[]
   readonly chronicle: Chronicle
   readonly tell: (event: StoryEvent) => void
@@ -55,7 +55,7 @@ export interface ChamberOptions {
   readonly unreliable: number
   readonly chance: Chance
   /** Called with every event, even during steps that the story leaves out. */
-  readonly watch?: (event: ChamberEvent) => void
+  readonly watch?: (event: DemoEvent) => void
   /** How many priests count as a quorum. Default: a majority. Half or fewer break condition B2 (quorums intersect). */
   readonly quorum?: number | null
 }
@@ -65,7 +65,7 @@ export interface ChamberOptions {
  * priest's main loop does, but syncs writes immediately. Letters (messages) arrive in order unless a fault delays them,
  * and letters to absent priests are lost.
  */
-export class Chamber {
+export class DemoParliament {
   /** Monotonic time in milliseconds, the same for all priests. */
   now = 0
   readonly priests: ReadonlyMap<Name, StoryPriest>
@@ -73,7 +73,7 @@ export class Chamber {
   noVoters: ReadonlySet<Name> = new Set()
   /** The decree that a citizen asks for in this ballot. `number` is null until it is proposed. */
   petition: { readonly decree: Uint8Array; number: number | null } | null = null
-  private readonly options: ChamberOptions
+  private readonly options: DemoOptions
   private readonly messengers: Messengers
   /** The letters in flight, in order of arrival. */
   private readonly letters: Letter[] = []
@@ -84,7 +84,7 @@ export class Chamber {
   private lastLetter = 0
   private isSilent = false
 
-  constructor(options: ChamberOptions) {
+  constructor(options: DemoOptions) {
     const { names, unreliable, chance, quorum } = options
     const roll = rollOf(names)
     const plan = { lose: unreliable, repeat: unreliable, delay: unreliable, delayMs: 0 }
@@ -388,7 +388,7 @@ export class Chamber {
     this.say(priest, [{ to, message }])
   }
 
-  private watch(event: ChamberEvent): void {
+  private watch(event: DemoEvent): void {
     if (!('letter' in event) || !ELECTION_MESSAGES.has(event.letter.message.type)) this.options.watch?.(event)
   }
 

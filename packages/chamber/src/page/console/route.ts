@@ -2,7 +2,7 @@ import { asSentence } from '../../scene/explain.js'
 import { breakable, type Child, html } from '../elements.js'
 
 /** A location within the console. It is stored in the URL fragment, which browsers do not send to servers. */
-export interface Place {
+export interface Route {
   readonly view: string
   /** Filters the view's list. */
   readonly prefix?: string | undefined
@@ -16,7 +16,7 @@ export interface Place {
 
 export const addressFields = (): URLSearchParams => new URLSearchParams(location.hash.slice(1))
 
-export function placeNow(): Place {
+export function routeNow(): Route {
   const fields = addressFields()
   const [view = '', prefix, team, key, history] = ['view', 'prefix', 'team', 'key', 'history'].map(
     (at) => fields.get(at) || undefined,
@@ -25,16 +25,16 @@ export function placeNow(): Place {
 }
 
 /** Returns a link without token or secret, so sharing it reveals at most a key's name. */
-export function hrefOf(place: Place): string {
+export function hrefOf(place: Route): string {
   const fields = new URLSearchParams(Object.entries(place).filter(([, text]) => text))
   return `#${fields.toString().replaceAll('%2F', '/')}`
 }
 
 /** Updates the URL without adding a browser history entry. */
-export const notePlace = (place: Place): void => history.replaceState(history.state, '', hrefOf(place))
+export const noteRoute = (place: Route): void => history.replaceState(history.state, '', hrefOf(place))
 
 /** @param act runs on a plain click instead of navigation. Clicks with modifier keys are left to the browser. */
-export function link(place: Place, label: string, style = 'link', act?: () => void): HTMLAnchorElement {
+export function link(place: Route, label: string, style = 'link', act?: () => void): HTMLAnchorElement {
   const element = html('a', { href: hrefOf(place), class: style }, ...breakable(label))
   if (act !== undefined)
     element.onclick = (event) => {

@@ -6,15 +6,15 @@ import { type Letter, type ScriptedOptions, ScriptedParliament } from './scripte
  * The random number of a priest that waits long before it stands, so that only the priests stand that the test names.
  */
 const PATIENT = 0.99
-/** How long a message takes in {@link Chamber.live}, ms. */
+/** How long a message takes in {@link CoreParliament.live}, ms. */
 const LETTER_MS = 10
 
-export interface ChamberOptions extends ScriptedOptions {
-  /** Says which messages are lost in {@link Chamber.live}. */
+export interface CoreParliamentOptions extends ScriptedOptions {
+  /** Says which messages are lost in {@link CoreParliament.live}. */
   readonly loses?: (message: Message) => boolean
-  /** How likely a message arrives within 10 ms in {@link Chamber.live}; default 1. */
+  /** How likely a message arrives within 10 ms in {@link CoreParliament.live}; default 1. */
   readonly arrives?: number
-  /** How long a message takes in {@link Chamber.live}, ms; default and least 10. */
+  /** How long a message takes in {@link CoreParliament.live}, ms; default and least 10. */
   readonly takesMs?: (message: Message) => number
 }
 
@@ -22,7 +22,7 @@ export interface ChamberOptions extends ScriptedOptions {
  * A {@link ScriptedParliament} with the steps that tests need most, from one petition to a parliament that runs by
  * itself ({@link live}).
  */
-export class Chamber extends ScriptedParliament {
+export class CoreParliament extends ScriptedParliament {
   private readonly loses: (message: Message) => boolean
   private readonly arrives: number
   private readonly takesMs: (message: Message) => number
@@ -30,7 +30,7 @@ export class Chamber extends ScriptedParliament {
   private readonly cutLinks = new Set<string>()
   private tags = 0
 
-  constructor(options: ChamberOptions = {}) {
+  constructor(options: CoreParliamentOptions = {}) {
     super(options)
     this.loses = options.loses ?? (() => false)
     this.arrives = options.arrives ?? 1

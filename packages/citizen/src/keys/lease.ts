@@ -1,0 +1,41 @@
+import { badRequest, nameValue } from '@paxon/wire'
+import type { CallOptions } from '../options.js'
+
+// A lease as programs see it, and as writes take it. locks/lease-renewer.ts keeps leases alive.
+
+/** A lease created by `Citizen.lease`. The library renews it until it is ended or lost. */
+export interface Lease {
+  /** The number of the decree that created the lease. */
+  readonly id: number
+  /** The lease expires after this many ms without a renewal. Each new president restarts the countdown. */
+  readonly ttlMs: number
+  /**
+   * Aborts when the lease is lost, or has gone unrenewed for four fifths of `ttlMs`. The last fifth gives the program
+   * time to react. Treat the lease as lost from then on, even if a late renewal succeeds. `signal.reason` is a
+   * `ParliamentError` with the cause.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Ends the lease and deletes its keys. If no majority can be reached, they are deleted after `ttlMs`.
+   * @returns whether the lease was still alive
+   * @throws ParliamentError as `put`
+   */
+  end(options?: CallOptions): Promise<boolean>
+  /** Ends the lease at the end of an `await using` block. Never rejects, and keeps retrying through an outage. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** Marks an object as a lease. Unlike `instanceof`, the mark survives a copy such as `{ ...lease }`. */
+export const IS_LEASE = Symbol.for('paxon.lease')
+
+export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
+
+/**
+ * Returns the id from a lease or a lease id. `name` is the argument's name in errors. @throws ParliamentError
+ * BAD_REQUEST
+ */
+export function leaseId(name: string, given: unknown): number {
+  const id: unknown = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
+  if (Number.isSafeInteger(id) && Number(id) >= 1) return Number(id)
+  throw badRequest(`${name} is ${nameValue(given)}: give what citizen.lease() resolves with, or its id.`)
+}
