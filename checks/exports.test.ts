@@ -52,7 +52,8 @@ test('paxon exports these names, and passes on no package as a whole', () => {
 test('paxon and paxon/client offer the whole client library, but for what only commands and the console use', () => {
   const index = read('packages/citizen/src/index.ts')
   const plans = exportedBy(index.replace(/^export [^;']*'(?!\.\/plans\/|\.\/ask-clients|\.\/internal-options).*/gm, ''))
-  const internal = [...plans, 'leaseAgeMs', 'HandedWrites', 'Once', 'Withdrawal']
+  const ownWrites = ['NotingOptions', 'OWN_WRITES', 'OwnWrites', 'Span']
+  const internal = [...plans, ...ownWrites, 'leaseAgeMs', 'HandedWrites', 'Once', 'Withdrawal']
   const names = [...Object.keys(citizen), ...exportedBy(index)].filter((name) => !internal.includes(name))
   expect(exportedBy(read('packages/parliament/src/library-client.ts'))).toEqual([...new Set(names)].sort())
 })
