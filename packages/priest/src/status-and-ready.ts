@@ -20,6 +20,7 @@ export interface StatusFacts {
   readonly latestLevel: number
   readonly holdLevel?: number
   readonly ledgerBytes: number
+  readonly diverged?: string[]
   readonly snapshots: Pick<PriestStatus, 'keptFrom' | 'snapshot'>
   /** Null where the priest has no secret. */
   readonly onOtherSecrets: number | null
@@ -34,7 +35,7 @@ export interface StatusFacts {
 
 /** Builds this priest's line of `parliament status` from local state, so it works without a majority or a god. */
 export function statusOf({ member, openingText, environment, snapshots, ...more }: StatusFacts): PriestStatus {
-  const { onOtherSecrets, rightsDigest, certificateEndsAt, ...facts } = more
+  const { onOtherSecrets, rightsDigest, certificateEndsAt, diverged = [], ...facts } = more
   const core = member?.core
   const ballot = core?.presidingBallot ?? null
   const applied = member?.lawKeeper.number ?? 0
@@ -59,6 +60,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     ...(member === null ? {} : { held: member.core.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
     ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
+    ...(diverged.length > 0 ? { diverged } : {}),
     ...(rightsDigest ? { rightsDigest } : {}),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),

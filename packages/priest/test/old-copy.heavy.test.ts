@@ -1,3 +1,4 @@
+import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
@@ -38,6 +39,7 @@ test('a follower exposes an old copy of the other follower, also after its own r
   const { president, copied, read } = await followersMeet(true)
   await expect(read()).rejects.toMatchObject({ outcome: 'none' })
   expect(copied.status).toMatchObject({ role: 'learner', incarnation: 2 })
+  expect(copied.status.diverged).toBeUndefined()
   void president.start()
   expect((await read()).value).toBe('paid')
 })
@@ -61,4 +63,39 @@ test('idle followers report nothing to each other, and write nothing', async () 
   expect(reports).toBeGreaterThan(0)
   await island.pass(3_000)
   expect(counts()).toEqual(before)
+})
+
+test('health notes a ledger with other decrees for as long as its folder exists, and stays healthy', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  const [alpha, beta, gamma] = island.names.map((name) => island.host(name))
+  const health = () =>
+    judgeHealth([alpha, beta, gamma].map(({ status }) => ({ parliament: null, ...status, absent: false })))
+  const areWhole = () => island.until(() => [alpha, beta, gamma].every((host) => host.get('/ready')?.status === 200))
+  // Gamma is away when the copy is made, and alpha while the copy and gamma pass other decrees.
+  await island.pass(1_000)
+  gamma.kill()
+  const copy = beta.disk.copyOf('island/beta')
+  await island.done(island.client('alpha').put('order', 'paid'))
+  await island.pass(1_000)
+  for (const host of [alpha, beta]) host.kill()
+  beta.disk.putBack('island/beta', copy)
+  await island.start(['beta', 'gamma'])
+  const citizen = island.client('gamma')
+  for (let n = 0; n < 20; n++) {
+    await island.done(citizen.put('order', 'open'))
+    await island.pass(100)
+  }
+  await island.restart('beta')
+  void alpha.start()
+  await island.until(() => alpha.status.incarnation === 2)
+  await areWhole()
+
+  const [folder] = alpha.status.diverged ?? []
+  const noted = { health: 'healthy', problems: [], notes: [{ text: expect.stringMatching(/^alpha .*doubted-\d+$/) }] }
+  expect(health()).toMatchObject(noted)
+  await island.restart('alpha')
+  await areWhole()
+  expect(health()).toMatchObject(noted)
+  alpha.disk.wipe(`island/alpha/ledger/${folder}`)
+  expect(health()).toMatchObject({ health: 'healthy', notes: [] })
 })

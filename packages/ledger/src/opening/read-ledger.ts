@@ -146,6 +146,19 @@ export function doubtedLedgersIn(disk: Disk, folder: string): readonly LedgerFol
   return names.map((name) => ({ pages: `${pages}/${name}`, snapshots: `${pages}/${name}` }))
 }
 
+/**
+ * Returns the reason with which a discarded ledger's last run marked it as untrustworthy. Null if it was discarded for
+ * damage, or its last page is unreadable.
+ * @param pages the folder of one of {@link doubtedLedgersIn}
+ */
+export const doubtRecordedIn = (disk: Disk, pages: string): string | null =>
+  nullIfRefused(() => {
+    const { currentPages, lastHeader } = runToEnd(readPageHeaders(disk, pages, 'note'))
+    const { last, state, index } = scanPage(disk, pages, currentPages, currentPages.length - 1)
+    if (last !== null) applyBatch(state, index, last.batch, last.page, last.offset)
+    return state.doubted === lastHeader?.doubt ? null : state.doubted
+  })
+
 /** Calls `reader.begin`, and returns a callback that feeds each batch's records to `reader`. */
 function batchesFor(reader: RecordReader | undefined): OnBatch {
   if (reader === undefined) return () => {}

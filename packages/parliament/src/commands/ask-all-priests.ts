@@ -149,6 +149,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   onOtherSecrets: null,
   oldSecretClients: null,
   unusableFiles: null,
+  diverged: null,
   entry: null,
   rights: null,
   rightsDigest: null,

@@ -189,10 +189,20 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
     ...(change === null ? [] : [note(`a ${change.text}`, 'a-change-of-the-roll-waits')]),
     ...[...holdTexts(all), ...secretTexts(all)].map((text) => note(`the ${text}`)),
     ...(unseated.length === 0 ? [] : [note(`the charter also names ${unseated.join(', ')}, but the roll does not`)]),
+    ...divergedTexts(toldIn(all)).map((text) => note(text, 'a-ledger-is-in-doubt')),
     ...snapshotTexts(toldIn(all)).map((text) => note(text, PROBLEM_SECTIONS.law)),
     ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
   ]
 }
+
+const divergedTexts = (told: readonly Told[]): string[] =>
+  told
+    .flatMap(({ name, diverged = [] }) => diverged.map((folder) => ({ name, folder })))
+    .map(
+      ({ name, folder }) =>
+        `${name} once took other decrees as passed than the majority, so acknowledged writes may be lost: it keeps them in ledger/${folder}`,
+    )
+    .sort()
 
 /** Names the priests whose last snapshot no majority shares. That is no problem during a deploy of a new layout. */
 function snapshotTexts(told: readonly Told[]): string[] {
