@@ -17,6 +17,7 @@
  * - checkers/: the safety properties, such as agreement, durability and linearizability
  * - programs/: deliberately careless applications that test the client library
  * - restore-run.ts: the run in which a parliament is replaced under its clients
+ * - copies-phase.ts: the phase in which machines are reverted, cloned and moved
  * - story/: the step-by-step demo
  * - testing/: `TestParliament`
  *

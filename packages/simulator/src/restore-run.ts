@@ -237,7 +237,7 @@ class Operator extends SimulatedProgram<ProgramPlan> {
 }
 
 /** Lets virtual time pass until `promise` has settled. @returns null if the run has failed before that */
-async function awaited<T>({ scheduler }: World, promise: Promise<T>): Promise<T | null> {
+export async function awaited<T>({ scheduler }: World, promise: Promise<T>): Promise<T | null> {
   let isSettled = false
   const settle = () => {
     isSettled = true

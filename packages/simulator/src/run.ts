@@ -15,6 +15,7 @@ import { checkPrefixLimits } from './checkers/prefix-limits.js'
 import { checkRepeats } from './checkers/repeats.js'
 import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
+import { CopiesPhase, drawsCopies, planOfCopies } from './copies-phase.js'
 import { runDepositionPhase } from './deposition-phase.js'
 import { drawPlan } from './faults/draw-plan.js'
 import { drawsDuels, duelKindOf, planOfDuels } from './faults/duels.js'
@@ -104,6 +105,7 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
     drawsAccounts(seed) && simulateAccounts,
     drawsRestore(seed) && simulateRestore,
     drawsDuels(outcome.plan) && simulateDuels,
+    drawsCopies(outcome.plan) && simulateCopies,
   ].filter((extra) => extra !== false)
   const runs = [outcome]
   for (const extra of extras) {
@@ -146,6 +148,10 @@ export function simulateDuels(options: RunOptions): Promise<Outcome> {
         : ([(plan: Plan) => plan, 'run'] as const)
   return outcomeOf(new SeedRun({ ...options, changePlan: (plan) => planOfClients(planOfDuels(plan, kind)) }), run)
 }
+
+/** Runs a seed's machines, and then reverts, clones and moves them. The seed must have several priests. */
+export const simulateCopies = (options: RunOptions): Promise<Outcome> =>
+  outcomeOf(new SeedRun({ ...options, changePlan: planOfCopies }), 'run')
 
 async function outcomeOf(
   run: SeedRun,
@@ -410,6 +416,7 @@ class SeedRun {
     if (!(await this.toleratesLastingFaults())) return
     if (!(await this.toleratesGrayFailures())) return
     if (!(await this.toleratesDepositions())) return
+    if (!(await this.toleratesCopies())) return
     if (!(await this.makesProgress())) return
     this.checkAnswers()
     this.checkInvariants()
@@ -566,6 +573,13 @@ class SeedRun {
     if (patient === undefined || legislators.length < 3) return true
     if (!(await this.becomesWhole())) return false
     await runDepositionPhase(world, { legislators, patient, citizen: this.citizenWithoutPlan })
+    return world.verdict.isClean
+  }
+
+  private async toleratesCopies(): Promise<boolean> {
+    if (this.plan.copiesMachines !== true) return true
+    const { world, hosts, citizenWithoutPlan: citizen } = this
+    await new CopiesPhase(world, { hosts, citizen, becomesWhole: () => this.becomesWhole() }).run()
     return world.verdict.isClean
   }
 

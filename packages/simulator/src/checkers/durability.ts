@@ -115,6 +115,8 @@ interface RolledBack {
   openedMs: number | null
   /** Whether a peer reported a later batch than the ledger holds, before the priest could promise or vote. */
   isNoticed: boolean
+  /** Whether every running peer has run beside the ledger since its copy was made, so that it must be noticed. */
+  isWitnessed?: boolean
 }
 
 /**
@@ -157,6 +159,12 @@ export class RollbackChecker {
   /** @param majority the majority of the smallest roll that the priest may consider current */
   ledgerRolledBack(birth: Birth, majority: number): void {
     this.ledgers.set(birth, { majority, told: null, remembered: 0, peers: new Set(), openedMs: null, isNoticed: false })
+  }
+
+  /** Records that every running peer has seen this rolled-back ledger hold a later decree than it does now. */
+  witnessed(birth: Birth): void {
+    const ledger = this.ledgers.get(birth)
+    if (ledger !== undefined) ledger.isWitnessed = true
   }
 
   /** Whether any ledger is being watched. If so, every frame must be decoded. */
@@ -216,6 +224,8 @@ export class RollbackChecker {
     this.ledgers.delete(from.birth)
     if (ledger.isNoticed)
       this.verdict.wrong(`${from.name} sent a ${type}, though a peer had told it that its ledger was rolled back`)
+    else if (ledger.isWitnessed)
+      this.verdict.wrong(`${from.name} sent a ${type} from an old copy, though its peers have run beside it since`)
     else this.onUnnoticed(from)
   }
 }

@@ -43,6 +43,8 @@ export interface Plan {
   readonly programs: ProgramsPlan | null
   /** Only in the extra run with duels. */
   readonly duels?: DuelsPlan
+  /** Only in the extra run in which machines are reverted, cloned and moved. */
+  readonly copiesMachines?: boolean
   /** Null if no law goes wrong. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's default intervals, which are so long that no run saves a snapshot or truncates a ledger. */
