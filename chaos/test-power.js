@@ -1,10 +1,22 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
+import { BLOCK_BYTES, readHeader } from '@paxon/ledger'
 import { eventually } from '../testing/eventually.js'
 import { Cluster, NAMES } from '../testing/processes/cluster.js'
 import { isOnPath } from '../testing/processes/machine.js'
@@ -14,8 +26,9 @@ import { Random } from './random.js'
 
 /**
  * Three priests of `serve`, each on a real file system in an image file, lose power together: after the founding, under
- * load, after a backup, while they start, and in the middle of saving and of loading a snapshot. Every acknowledged
- * write must be stored, and a watch must get it once. At the end their syncs are switched off, and the same check must find a loss.
+ * load, after a backup, while they start, while their pages change format, and in the middle of saving and of loading a
+ * snapshot. Every acknowledged write must be stored, and a watch must get it once. At the end their syncs are switched
+ * off, and the same check must find a loss.
  *
  *     node chaos/test-power.js [--fs ext4|xfs] [--rounds 3] [--seed N]
  *
@@ -59,16 +72,23 @@ async function test(folder) {
   const [library, noSyncs] = [join(folder, 'sync-switch.so'), join(folder, 'no-syncs')]
   execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-x', 'c', '-'], { input: SYNC_SWITCH })
   const runner = ['env', `LD_PRELOAD=${library}`, `NO_SYNCS=${noSyncs}`, 'UV_USE_IO_URING=0']
-  const hosts = disks.map((disk) => ({ disk: join(disk, 'data'), runner }))
-  const cluster = new Cluster({ dir: join(folder, 'cluster'), hosts, deadlineMs: DEADLINE_MS })
-  // It does not run `found`, since that could hide the loss of the founding.
-  async function cut(flags = FLAGS) {
-    await cluster.stop('SIGKILL')
-    cutPower(disks)
-    rmSync(noSyncs, { force: true })
-    for (const name of cluster.names) cluster.startPriest(name, { flags })
+  function clusterIn(name, ...variables) {
+    const hosts = disks.map((disk) => ({ disk: join(disk, name), runner: [...runner, ...variables] }))
+    const cluster = new Cluster({ dir: join(folder, `cluster-${name}`), hosts, deadlineMs: DEADLINE_MS })
+    // It does not run `found`, since that could hide the loss of the founding.
+    async function cut(flags = FLAGS) {
+      await cluster.stop('SIGKILL')
+      cutPower(disks)
+      rmSync(noSyncs, { force: true })
+      for (const name of cluster.names) cluster.startPriest(name, { flags })
+    }
+    return { cluster, cut }
   }
 
+  for (let round = 0; round < rounds; round++)
+    await cutWithinChangeOfFormat(clusterIn(`format-${round}`, `PARLIAMENT_HOLD_LEVEL=${LIVE_LEVEL}`), round)
+
+  const { cluster, cut } = clusterIn('data')
   await cluster.start()
   assert.throws(() => cutPower([cluster.diskOf('alpha')]), { status: REFUSED })
   await cut()
@@ -101,6 +121,50 @@ async function test(folder) {
       return error instanceof LostWrites
     },
   )
+}
+
+/**
+ * Founds a parliament at the level before the latest, lets it rise, and cuts the power when a priest begins a page of
+ * the latest format. In odd rounds the cut waits until that page has its name.
+ */
+async function cutWithinChangeOfFormat({ cluster, cut }, round) {
+  await cluster.start()
+  const formatsOf = (name, isWanted) => {
+    const pages = join(cluster.folderOf(name), 'ledger')
+    return readdirSync(pages)
+      .filter(isWanted)
+      .map((file) => formatOf(join(pages, file)))
+  }
+  const isPage = (file) => file.endsWith('.page')
+  const isWatched = (file) => isPage(file) || (round % 2 === 0 && file === 'blank')
+  const hasBegun = () => cluster.names.some((name) => formatsOf(name, isWatched).includes(LATEST_LEVEL))
+  const latestFormats = () => cluster.names.map((name) => Math.max(...formatsOf(name, isPage)))
+  const rising = [...FLAGS, '--hold-level', `${LATEST_LEVEL}`]
+  let atCut = []
+  const count = await writeThrough(cluster, 'format/', INCREMENTS_MIN, async () => {
+    assert(!hasBegun(), 'A page has the latest format while the level is held.')
+    await cut(rising)
+    for (const end = Date.now() + DEADLINE_MS; !hasBegun(); await nextTurn())
+      assert(Date.now() < end, 'No page gets the latest format.')
+    await cut(rising)
+    atCut = latestFormats()
+  })
+  await eventually('all pages of the latest format', () => Math.min(...latestFormats()) === LATEST_LEVEL, DEADLINE_MS)
+  await cluster.stop('SIGKILL')
+  console.log(`a cut at formats ${atCut.join(', ')}: all ${count} acknowledged increments are stored and watched`)
+}
+
+/** @returns the format in a page's header; 0 if there is none, or the file has just been renamed */
+function formatOf(path) {
+  try {
+    const [fd, block] = [openSync(path), Buffer.alloc(BLOCK_BYTES)]
+    readSync(fd, block)
+    closeSync(fd)
+    return readHeader(block)?.format ?? 0
+  } catch (error) {
+    if (error.code === 'ENOENT') return 0
+    throw error
+  }
 }
 
 /** Cuts the power when a priest has written a part of a snapshot, and when it has loaded a part of one. */

@@ -35,6 +35,16 @@ export const DURABILITY = [
     edit: [`${LEDGER}/opening/torn-write.ts`, ' && wasTorn(page, newest, bootId, isFailedSyncNoted)', ''],
     test: [`${OPENING_TESTS}/opening-cases.test.ts`, 'under the same boot it cannot have been'],
   },
+  {
+    name: 'spoilt-shared-block',
+    edit: [`${LEDGER}/file/page.ts`, '    copy.copy(page, from)\n', ''],
+    test: [`${OPENING_TESTS}/spoilt-blocks.heavy.test.ts`, 'nothing synced is lost'],
+  },
+  {
+    name: 'damage-behind-spoilt-seal',
+    edit: [`${LEDGER}/opening/torn-write.ts`, 'sameLink(left, link) || sameLink(left, pending.before)', 'true'],
+    test: [`${OPENING_TESTS}/spoilt-blocks.heavy.test.ts`, 'a spoilt seal excuses no damage'],
+  },
   pastFault('lost-newest-page'),
   {
     name: 'doubted-keeps-its-id',

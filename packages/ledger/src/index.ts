@@ -48,7 +48,7 @@ export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-loc
 export * from './disk/node-disk.js'
 export * from './disk/simulated-disk.js'
 export type { FileLedger } from './file/file-ledger.js'
-export { BLOCK_BYTES, readHeader } from './file/page.js'
+export { BLOCK_BYTES, layoutOf, readHeader } from './file/page.js'
 export * from './ledger.js'
 export { archivesIn } from './opening/archives.js'
 export * from './opening/open-ledger.js'

@@ -1,4 +1,4 @@
-import type { DurableState, Identity, LedgerRecord, Run } from '@paxon/synod'
+import type { Ballot, Decree, DurableState, Identity, LedgerRecord, Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import type { FileNotes } from './snapshots/file-notes.js'
 import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.js'
@@ -159,3 +159,12 @@ export interface Ledger {
  * With fewer free bytes than this a priest refuses client writes (DISK_FULL), to leave space for promises and votes.
  */
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024
+
+/** A decree as a ledger holds it. */
+export interface HeldDecree {
+  readonly number: number
+  /** The ballot of the priest's latest vote for it; null where the priest learnt the decree without a vote. */
+  readonly ballot: Ballot | null
+  readonly decree: Decree
+  readonly passed: boolean
+}

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { FIRST_LEVEL, SHORT_CHAIN_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL, SHORT_CHAIN_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import {
   applyRecord,
   type Ballot,
@@ -14,6 +14,7 @@ import {
 } from '@paxon/synod'
 import { chanceOf } from '../../../testing/chance.js'
 import {
+  type BlockFate,
   type Ledger,
   type NodeDisk,
   type OpenResult,
@@ -104,8 +105,8 @@ export const openOn = (disk: NodeDisk, folder: string): Promise<OpenResult> =>
     )
   })
 
-/** One format for each kind of chain. */
-export const FORMATS = [FIRST_LEVEL, SHORT_CHAIN_LEVEL]
+/** One format for each kind of chain and layout. */
+export const FORMATS = [FIRST_LEVEL, SHORT_CHAIN_LEVEL, WHOLE_BLOCKS_LEVEL]
 
 /** A simulated machine with one priest's ledger. */
 export class Machine {
@@ -194,8 +195,8 @@ export class Machine {
     this.queue.drop()
   }
 
-  crash(): void {
-    this.disk.crash()
+  crash(fateOf?: BlockFate): void {
+    this.disk.crash(fateOf)
     this.queue.drop()
   }
 

@@ -1,4 +1,5 @@
-import { readLedger, type SimulatedDisk } from '@paxon/ledger'
+import { LATEST_LEVEL } from '@paxon/law'
+import { BLOCK_BYTES, layoutOf, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 
@@ -19,7 +20,7 @@ test('one damaged batch in an old page: exactly the decrees in it are learnt aga
   follower.kill()
   follower.disk.settle()
   const pages = (follower.disk.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
-  follower.disk.flip(`${folder}/ledger/${pages[2]}`, 14_000, 1)
+  follower.disk.flip(`${folder}/ledger/${pages[2]}`, layoutOf(LATEST_LEVEL).bodyFrom + BLOCK_BYTES + 100, 1)
   const lost = (readLedger(follower.disk, folder)?.durableState.holes ?? []).flatMap(numbersOf)
   expect(lost.length).toBeGreaterThan(0)
   expect(lost.at(-1)).toBeLessThan(passed / 2)
@@ -94,7 +95,7 @@ test.each(['flipped', 'cut off'])(
     const folder = `island/${president.name}/ledger`
     const page = `${folder}/${disk.list(folder)?.findLast((name) => name.endsWith('.page'))}`
     if (fault === 'cut off') disk.cut(page, 0)
-    else disk.flip(page, Buffer.from(disk.read(page, 0, disk.size(page))).indexOf('needle'), 1)
+    else disk.flip(page, Buffer.from(disk.read(page, 0, disk.size(page))).lastIndexOf('needle'), 1)
     for (const host of [voter, absent]) void host.start()
     const { applied } = president.status
     await island.until(() => [voter, absent].every((host) => host.isUp && host.status.applied > applied))
@@ -129,6 +130,28 @@ test('a priest whose newest ledger file is lost does not vote, so no read misses
   void president.start()
   await island.until(() => follower.status.state === 'legislator')
   expect((await read()).value).toBe('blue')
+})
+
+test.each([
+  ['zeros', 0x00],
+  ['noise', 0x9d],
+])('a power loss that leaves %s in all blocks being written, at all priests, loses no put', async (_, byte) => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const hosts = island.names.map((name) => island.host(name))
+  for (let puts = 1; puts <= 4; puts++) {
+    const writer = citizenOf(island, island.names)
+    for (let n = 1; n <= puts; n++) await settled(island, writer.put('count', `${puts}.${n}`), 60_000)
+    for (const { disk } of hosts) disk.hang()
+    writer.put('unanswered', '').catch(() => {})
+    await island.pass(5)
+    writer.close()
+    for (const host of hosts) host.kill()
+    for (const { disk } of hosts) disk.crash(() => Uint8Array.of(byte))
+    for (const host of hosts) void host.start()
+    const { value } = await settled(island, citizenOf(island, island.names).get('count'), 60_000)
+    expect(value).toBe(`${puts}.${puts}`)
+  }
+  expect(hosts.some(({ log }) => log.some((line) => line.includes('a spoilt block was mended')))).toBe(true)
 })
 
 test('priests whose folders are deleted stop, and acknowledge no further write', async () => {

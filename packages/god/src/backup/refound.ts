@@ -27,6 +27,7 @@ import {
   readLedger,
   readSnapshot,
   type SnapshotInfo,
+  salvageDecrees,
   snapshotsIn,
 } from '@paxon/ledger'
 import { systemClock, type TlsTrust, trusting, WebSocketNetwork } from '@paxon/messenger'
@@ -274,7 +275,10 @@ function carryOutAll(
     damage.push(...startFromSnapshot(disk, executor, remains))
     const past = rewritePast ? [] : remains.map(({ reading }) => reading.durableState.agreed)
     requireSamePast(executor, past)
-    const ledgers = remains.map(({ reading }) => reading.decrees())
+    const ledgers = remains.flatMap(({ folder, place, reading }) => [
+      reading.decrees(),
+      reading.findings.length === 0 ? [] : readable(folder, () => salvageDecrees(disk, place)),
+    ])
     for (const { number, decree, hasPassed, isDisputed } of mergedDecrees(ledgers, executor.number)) {
       requireNoneCut(number)
       for (let gap = executor.number + 1; gap < number; gap++) {

@@ -121,6 +121,31 @@ test('one of three: takes its votes, and says that they are uncertain and that l
   expect([executor.level, next.format, next.law]).toEqual([SNAPSHOTS_LEVEL, SNAPSHOTS_LEVEL, founding.law])
 })
 
+test('two ledgers with a flipped bit each: takes the decrees behind the damage from both', async () => {
+  const colours = ['red', 'green', 'yellow', 'purple', 'orange']
+  const folders: string[] = []
+  for (const [name, damaged] of [
+    [ALPHA, 'green'],
+    [BETA, 'yellow'],
+  ] as const) {
+    const folder = await ledgerOf('bits', name, [voted(1, 1, ...DECREES), passedTo(3)])
+    const ledger = await opened(folder, name)
+    for (const [place, colour] of colours.entries()) {
+      ledger.append([voted(1, 4 + place, put(3 + place, colour)), passedTo(4 + place)])
+      ledger.flush()
+      await new Promise((done) => (ledger.onSynced = done))
+    }
+    await new Promise<void>((done) => ledger.close(done))
+    const path = join(folder, 'ledger/00000002.page')
+    const bytes = readFileSync(path)
+    writeFileSync(path, bytes.fill('X', bytes.indexOf(damaged), bytes.indexOf(damaged) + 1))
+    folders.push(folder)
+  }
+  const { from } = await refound({ folders, dir: at('bits-new'), ...quietly() })
+  expect(from).toMatchObject({ decree: 8, isMajority: false, uncertain: [], missing: [] })
+  expect(beginningOf(disk, at('bits-new/alpha')).get('colour')).toEqual({ value: 'orange', version: 8 })
+})
+
 test('two of three: the vote of the highest ballot wins, and olive-day decrees fill the gaps', async () => {
   const folders = [
     await ledgerOf('two', ALPHA, [voted(1, 1, ...DECREES, put(3, 'red')), passedTo(3), voted(2, 7, put(4, 'old'))]),

@@ -1,4 +1,5 @@
 import { SECTOR_BYTES } from '../file/batch.js'
+import { BLOCK_BYTES } from '../file/page.js'
 import { asErrno, type Disk, type DiskFile, writeZeros } from './disk.js'
 
 type Failure = NodeJS.ErrnoException
@@ -13,6 +14,12 @@ export interface SimulatedDiskOptions {
 
 /** The files in a folder and below, by their paths within the folder. */
 export type FolderCopy = ReadonlyMap<string, Uint8Array>
+
+/**
+ * Decides what a power loss leaves of a block that was being written: what it held before, what was written, or the
+ * returned bytes, repeated. With 'sectors', a random subset of its sectors is written.
+ */
+export type BlockFate = (path: string, offset: number) => 'old' | 'new' | 'sectors' | Uint8Array
 
 /** A file creation, rename or removal that no fsync of the folder has made durable yet. */
 type NameChange =
@@ -95,7 +102,7 @@ export class SimulatedDisk implements Disk {
   }
 
   /** Simulates a power loss: a random subset of the unsynced changes is lost. */
-  crash(): void {
+  crash(fateOf?: BlockFate): void {
     this.kill()
     this.bootId = `boot-${Number(this.bootId.slice('boot-'.length)) + 1}`
     const isKept = this.someOf()
@@ -105,7 +112,10 @@ export class SimulatedDisk implements Disk {
     }
     this.changes = []
     this.files = new Map(this.durableFiles)
-    for (const file of this.files.values()) file.crash(isKept)
+    for (const [path, file] of this.files) {
+      if (fateOf !== undefined) file.endBlocks((offset) => fateOf(path, offset))
+      file.crash(isKept)
+    }
   }
 
   /**
@@ -534,6 +544,21 @@ class SimulatedFile {
 
   settle(): void {
     this.synced(this.unsynced(), () => true)
+  }
+
+  /** Gives each block that has unsynced sectors its fate in a power loss. */
+  endBlocks(fateOf: (offset: number) => ReturnType<BlockFate>): void {
+    for (const from of new Set(this.unsynced().map((at) => at - (at % BLOCK_BYTES)))) {
+      const fate = fateOf(from)
+      if (fate === 'sectors') continue
+      const sectors = Array.from({ length: BLOCK_BYTES / SECTOR_BYTES }, (_, place) => from + place * SECTOR_BYTES)
+      this.synced(
+        sectors.filter((at) => this.dirty.has(at)),
+        () => fate !== 'old',
+      )
+      if (typeof fate !== 'string')
+        this.durable.write(Buffer.alloc(Math.min(BLOCK_BYTES, this.size - from), fate), from)
+    }
   }
 
   /** Simulates a power loss: `isKept` decides whether each unsynced sector survives. */

@@ -17,8 +17,8 @@ import { readRecord, writeRecord } from './record.js'
 /** Encodes and decodes batches (the records that share one fsync), and computes the hash chain over them. */
 
 /**
- * A disk writes a sector atomically. Batches are padded to whole sectors, so that a torn write cannot damage the
- * previous batch.
+ * Batches are padded to whole sectors. Several can share a block, which `SealEncoder` in page.ts protects against a
+ * power loss.
  */
 export const SECTOR_BYTES = 512
 /**
@@ -106,19 +106,35 @@ export class BatchBuilder {
   }
 }
 
-/** Reads batch `number` at `offset`, or returns null if it is missing or damaged. The decrees are views of `page`. */
-export function batchAt(page: Buffer, offset: number, number: number): Batch | null {
-  const head = frameAt(page, offset, page.length)
-  if (head === null || head.end !== offset + HEAD_BYTES) return null
+/** What the head of a batch says. The offsets are in the page. */
+export interface BatchHead {
+  readonly number: number
+  readonly from: number
+  readonly recordsEnd: number
+  readonly end: number
+  readonly hasShortChain: boolean
+}
+
+/** Reads the head of a batch at `from`, or returns null if there is no intact one. */
+export function batchHeadAt(page: Buffer, from: number): BatchHead | null {
+  const head = frameAt(page, from, Math.min(page.length, from + HEAD_BYTES))
+  if (head === null || head.end !== from + HEAD_BYTES) return null
   return nullIfMalformed(() => {
     const { batch, bytes, v } = asObject(parseJson(head.head))
-    if (asInteger(batch, 1) !== number) return null
     const recordsEnd = head.end + asInteger(bytes, 0)
-    const end = offset + roundUpToSector(recordsEnd - offset)
-    if (end > page.length || page.subarray(recordsEnd, end).some((byte) => byte !== PADDING)) return null
-    const records = recordsIn(page, offset, recordsEnd)
-    return { number, bytes: page.subarray(offset, end), hasShortChain: v === 2, records }
+    const end = from + roundUpToSector(recordsEnd - from)
+    return { number: asInteger(batch, 1), from, recordsEnd, end, hasShortChain: v === 2 }
   })
+}
+
+/** Reads batch `number` at `offset`, or returns null if it is missing or damaged. The decrees are views of `page`. */
+export function batchAt(page: Buffer, offset: number, number: number): Batch | null {
+  const head = batchHeadAt(page, offset)
+  if (head?.number !== number) return null
+  const { recordsEnd, end, hasShortChain } = head
+  if (end > page.length || page.subarray(recordsEnd, end).some((byte) => byte !== PADDING)) return null
+  const records = nullIfMalformed(() => recordsIn(page, offset, recordsEnd))
+  return records && { number, bytes: page.subarray(offset, end), hasShortChain, records }
 }
 
 function recordsIn(page: Buffer, batchFrom: number, recordsEnd: number): PlacedRecord[] {

@@ -8,7 +8,7 @@ import {
   type LedgerRecord,
   sameBallot,
 } from '@paxon/synod'
-import { PADDING, roundUpToSector } from './batch.js'
+import { PADDING, SECTOR_BYTES } from './batch.js'
 import {
   asArray,
   asInteger,
@@ -41,9 +41,9 @@ import {
  * call it the `restatement`.
  *
  * The first frame holds everything but the votes. Those follow as ordinary `Voted` and `Learnt` records, so that they
- * are read back like any other. Padding fills the last sector, as in a batch.
+ * are read back like any other. Padding fills it up to a multiple of `unit` bytes.
  */
-export function writeCheckpoint(state: DurableState): Buffer {
+export function writeCheckpoint(state: DurableState, unit = SECTOR_BYTES): Buffer {
   const buffer = new FrameBuffer()
   buffer.add(
     JSON.stringify({
@@ -65,7 +65,7 @@ export function writeCheckpoint(state: DurableState): Buffer {
     }),
   )
   for (const record of entryRecords(state)) writeRecord(buffer, record)
-  buffer.fillTo(roundUpToSector(buffer.length), PADDING)
+  buffer.fillTo(Math.ceil(buffer.length / unit) * unit, PADDING)
   return buffer.view()
 }
 

@@ -21,7 +21,7 @@ import {
   removePreallocatedFile,
   sealOf,
 } from './next-page.js'
-import { encodeSeal, type Kept, pageName, type Seal, sealOffset } from './page.js'
+import { type Kept, pageName, type Seal, sealOffset } from './page.js'
 
 /** What `openLedger` passes to the `FileLedger` after recovery. */
 export interface FileLedgerOptions {
@@ -318,14 +318,14 @@ export class FileLedger implements Ledger {
 
   /** Writes a batch and its seal (commit record) into the page, and starts the fsync that makes both durable. */
   private writeAndSync(batch: Batch, since: number, position: number): void {
-    const { file } = this.page
+    const { file, seals } = this.page
     const seal = sealOf(this.link, batch, this.end, this.options.disk.bootId)
     invariant(batch.bytes.length % SECTOR_BYTES === 0, 'a batch shares no sector with the next one')
     invariant(seal.end <= this.page.size, 'a batch is written into room that the page already has')
     this.stage = { kind: 'writing', since, seal }
     try {
       writeAll(file, batch.bytes, seal.from)
-      writeAll(file, encodeSeal(seal), sealOffset(seal.batch))
+      writeAll(file, seals.encode(seal, batch.bytes), sealOffset(seal.batch))
     } catch (error) {
       this.fail(asErrno(error))
       return

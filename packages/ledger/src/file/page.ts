@@ -1,3 +1,5 @@
+import { crc32 } from 'node:zlib'
+import { WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { Identity } from '@paxon/synod'
 import { CHAIN_START, type ChainLink, SECTOR_BYTES } from './batch.js'
 import {
@@ -19,8 +21,39 @@ import { readBirth, readName } from './record.js'
  * docs/internals/LEDGER.md.
  */
 export const BLOCK_BYTES = 4096
-export const BODY_FROM = 3 * BLOCK_BYTES
+/** The end of the seals' blocks. */
+export const SEALS_END = 3 * BLOCK_BYTES
 const MAGIC = Buffer.from('PAXONLGR', 'latin1')
+
+/** What differs between the formats of pages. */
+export interface Layout {
+  /** The offset of the sector for the {@link FOLLOWED_MARK}. */
+  readonly markOffset: number
+  /** The offset of the checkpoint. */
+  readonly bodyFrom: number
+  /** The checkpoint is padded to a multiple of this. */
+  readonly checkpointUnit: number
+  /** Whether each seal is followed by a copy of the page's tail (see {@link SealEncoder}). */
+  readonly copiesTail: boolean
+}
+
+/** The mark shares a block with a seal, which no longer matters once the next page exists. */
+const SECTOR_LAYOUT: Layout = {
+  markOffset: BLOCK_BYTES + SECTOR_BYTES,
+  bodyFrom: SEALS_END,
+  checkpointUnit: SECTOR_BYTES,
+  copiesTail: false,
+}
+
+/** No write touches a block that holds the only copy of something synced. */
+const BLOCK_LAYOUT: Layout = {
+  markOffset: SEALS_END,
+  bodyFrom: SEALS_END + BLOCK_BYTES,
+  checkpointUnit: BLOCK_BYTES,
+  copiesTail: true,
+}
+
+export const layoutOf = (format: number): Layout => (format < WHOLE_BLOCKS_LEVEL ? SECTOR_LAYOUT : BLOCK_LAYOUT)
 
 /** The first block of a page. Identifies the ledger, and the batch that precedes the page. */
 export interface Header {
@@ -118,12 +151,56 @@ export interface Seal extends ChainLink {
   readonly boot: string | null
 }
 
-/** Encodes a seal as one sector, which a disk writes atomically. */
-export function encodeSeal({ batch, chain, from, end, zeros, boot }: Seal): Buffer {
-  const sector = Buffer.allocUnsafe(SECTOR_BYTES)
-  // Produces the same text as `JSON.stringify`, in a quarter of the time.
-  const head = `{"batch":${batch},"chain":"${chain}","from":${from},"end":${end},"zeros":${zeros},"boot":${JSON.stringify(boot)}}`
-  return sector.fill(0, writeFrame(sector, 0, head))
+interface StoredSeal extends Seal {
+  /** The CRC-32 of the copy of the tail; null in a format that has no such copy. */
+  readonly tail: number | null
+}
+
+/**
+ * Encodes the seals of one page, in order. A seal is one sector, which a disk writes atomically.
+ *
+ * The page's *tail* is the used part of its last block. The next batch writes that block again, so a power loss could
+ * spoil synced batches there. Therefore a copy of the tail follows the seal, in a block that the next batch leaves
+ * alone. It costs the disk nothing, since the seal's whole block is written anyway.
+ */
+export class SealEncoder {
+  private readonly block = Buffer.alloc(BLOCK_BYTES)
+  private readonly copiesTail: boolean
+
+  constructor({ copiesTail }: Layout) {
+    this.copiesTail = copiesTail
+  }
+
+  /** Returns what to write at {@link sealOffset}. It is valid until the next call. @param bytes the seal's batch */
+  encode({ batch, chain, from, end, zeros, boot }: Seal, bytes: Buffer): Buffer {
+    const { block, copiesTail } = this
+    const tail = block.subarray(SECTOR_BYTES, SECTOR_BYTES + (copiesTail ? end % BLOCK_BYTES : 0))
+    // If the batch is shorter than the tail, the rest of the tail is still there from earlier calls.
+    const added = Math.min(bytes.length, tail.length)
+    bytes.copy(tail, tail.length - added, bytes.length - added)
+    // Produces the same text as `JSON.stringify`, in a quarter of the time.
+    const head = `{"batch":${batch},"chain":"${chain}","from":${from},"end":${end},"zeros":${zeros},"boot":${JSON.stringify(boot)}`
+    block.fill(0, writeFrame(block, 0, copiesTail ? `${head},"tail":${crc32(tail)}}` : `${head}}`), SECTOR_BYTES)
+    return block.subarray(0, SECTOR_BYTES + tail.length)
+  }
+}
+
+/**
+ * Puts the seals' intact copies of the tail back into `page`.
+ * @returns the offset of the first block that this has changed; null if none
+ */
+export function mendTail(page: Buffer): number | null {
+  let first: number | null = null
+  for (const offset of [sealOffset(0), sealOffset(1)]) {
+    const seal = readSeal(page, offset)
+    if (seal === null || seal.tail === null || seal.end > page.length) continue
+    const from = seal.end - (seal.end % BLOCK_BYTES)
+    const copy = page.subarray(offset + SECTOR_BYTES, offset + SECTOR_BYTES + seal.end - from)
+    if (crc32(copy) !== seal.tail || copy.equals(page.subarray(from, seal.end))) continue
+    copy.copy(page, from)
+    first = Math.min(first ?? from, from)
+  }
+  return first
 }
 
 /**
@@ -134,12 +211,8 @@ export const sealOffset = (batch: number): number => BLOCK_BYTES * (1 + (batch %
 
 /**
  * The sector with which a page records that a later page exists. Without it, a ledger that has lost its newest page
- * would look whole, and vote without the promises in that page.
- *
- * The mark needs no format of its own, since releases before 0.14.0 never read this sector. It shares a block with a
- * seal, which no longer matters once the next page exists. So a power loss that garbles the block does no harm.
+ * would look whole, and vote without the promises in that page. Releases before 0.14.0 never read this sector.
  */
-export const FOLLOWED_OFFSET = BLOCK_BYTES + SECTOR_BYTES
 export const FOLLOWED_MARK = Buffer.alloc(SECTOR_BYTES)
 writeFrame(FOLLOWED_MARK, 0, '{"followed":true}')
 
@@ -154,17 +227,18 @@ export function isFollowedMark(sector: Uint8Array): boolean {
 }
 
 /** Decodes the seal at `offset`, or returns null if it is missing or damaged. */
-export function readSeal(page: Buffer, offset: number): Seal | null {
+export function readSeal(page: Buffer, offset: number): StoredSeal | null {
   const frame = frameAt(page, offset, Math.min(page.length, offset + SECTOR_BYTES))
   if (frame === null) return null
   return nullIfMalformed(() => {
     const json = asObject(parseJson(frame.head))
     return {
       ...readChainLink(json),
-      from: asInteger(json.from, BODY_FROM),
-      end: asInteger(json.end, BODY_FROM),
+      from: asInteger(json.from, SEALS_END),
+      end: asInteger(json.end, SEALS_END),
       zeros: asInteger(json.zeros, 0),
       boot: orNull(json.boot, asString),
+      tail: json.tail === undefined ? null : asInteger(json.tail, 0),
     }
   })
 }

@@ -16,6 +16,7 @@ import {
   makePage,
   markFollowed,
   type NewPage,
+  type PageOfFormat,
   preallocateNow,
   removePreallocatedFile,
   type WholePage,
@@ -124,8 +125,8 @@ class LedgerOpening {
   }
 
   /**
-   * Copies the given pages into new files before anything depends on them, since an fsync of the old files may have
-   * failed.
+   * Copies the given pages into new files before anything depends on them. An fsync of the old files may have failed, or
+   * a power loss has spoilt a block of them.
    */
   private rewritePages(opening: Opening, [next, ...rest]: readonly WholePage[]): void {
     if (next === undefined) return this.attempt(() => this.syncSnapshots(opening))
@@ -190,10 +191,10 @@ class LedgerOpening {
     })
   }
 
-  private markPages([page, ...rest]: readonly number[], then: () => void): void {
+  private markPages([page, ...rest]: readonly PageOfFormat[], then: () => void): void {
     if (page === undefined) return then()
     const marked = (error: unknown) => (error === null ? this.markPages(rest, then) : this.fail(error))
-    this.attempt(() => markFollowed(this.options.disk, this.folder, { page }, marked))
+    this.attempt(() => markFollowed(this.options.disk, this.folder, page, marked))
   }
 
   /**

@@ -6,8 +6,8 @@ import type { Disk } from '../disk/disk.js'
 import { type Batch, BatchBuilder, CHAIN_START, type ChainLink, sameLink } from '../file/batch.js'
 import { copyOfState, writeCheckpoint } from '../file/checkpoint.js'
 import { DecreeIndex } from '../file/decree-index.js'
-import type { Owner, WholePage } from '../file/next-page.js'
-import { type Header, pageName } from '../file/page.js'
+import type { Owner, PageOfFormat, WholePage } from '../file/next-page.js'
+import { type Header, layoutOf, pageName } from '../file/page.js'
 import type { OpeningCase } from '../ledger.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
 import {
@@ -53,13 +53,10 @@ export interface Opening {
   readonly batch: Batch
   /** The number of the fresh page: a new one, or that of the last page, which it then replaces. */
   readonly page: number
-  /**
-   * Pages to copy into new files first: after a failed fsync, their last batch or directory entry may exist only in the
-   * OS cache.
-   */
+  /** Pages to copy into new files first. {@link ScanResult.pagesToRewrite} says why. */
   readonly pagesToRewrite: readonly WholePage[]
   /** Pages to mark as followed by another once the fresh page is durable. */
-  readonly pagesToMark: readonly number[]
+  readonly pagesToMark: readonly PageOfFormat[]
   /** Pages of an untrusted ledger, to be moved into their own folder once the fresh page is durable. */
   readonly doubted: readonly number[]
   /** Truncated pages, to be removed once the fresh page is durable. */
@@ -248,9 +245,9 @@ function continued(
  * the page just before may exist only in the OS cache. Truncated pages count too, since a power loss can undo their
  * removal.
  */
-function pagesToMarkBefore(freshPage: number, { cutPages, currentPages }: LedgerFolder): number[] {
+function pagesToMarkBefore(freshPage: number, { cutPages, currentPages }: LedgerFolder): PageOfFormat[] {
   const older = [...cutPages, ...currentPages].filter(({ page, isMarked }) => page < freshPage && isMarked !== null)
-  return older.filter((each) => !each.isMarked || each === older.at(-1)).map(({ page }) => page)
+  return older.filter((each) => !each.isMarked || each === older.at(-1)).flatMap(({ header }) => header ?? [])
 }
 
 /**
@@ -261,7 +258,7 @@ function repeatsLastPage(found: LedgerFolder, scanned: ScanResult, last: Pending
   const { state, torn } = scanned
   const isSound = [torn, found.doubtedPages].every(({ length }) => length === 0)
   if (!isSound || !sameLink(last.before, header.before)) return false
-  const checkpoint = writeCheckpoint(state)
+  const checkpoint = writeCheckpoint(state, layoutOf(header.format).checkpointUnit)
   return checkpoint.length === header.restatement.bytes && crc32(checkpoint) === header.restatement.crc
 }
 

@@ -1,8 +1,9 @@
-import type { Ballot, Decree, DurableState, Identity, LedgerRecord, Name } from '@paxon/synod'
+import type { DurableState, Identity, LedgerRecord, Name } from '@paxon/synod'
 import { type Disk, errorCode, isFileError, readOrNull, readSkippingBadSectors } from '../disk/disk.js'
 import { MalformedError } from '../file/checksummed-frame.js'
-import { applyBatch, type DecreeIndex, type DecreeRange, readRuns, type StoredRun } from '../file/decree-index.js'
+import { applyBatch, type DecreeRange, readRuns, type StoredRun } from '../file/decree-index.js'
 import { BLOCK_BYTES, type Kept, pageName } from '../file/page.js'
+import type { HeldDecree } from '../ledger.js'
 import { isIntact, readSnapshotHeader, readWhole } from '../snapshots/snapshot-file.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
 import { doubtOfPages, foldersIn, type LedgerFolders, nextPageGone } from './opening-cases.js'
@@ -16,17 +17,9 @@ import {
   scanPage,
   scanPages,
 } from './read-pages.js'
+import { Salvage } from './salvage.js'
 
 /** Read-only access to a ledger, without taking its lock: to print or audit it, or to find out whose it is. */
-
-/** A decree as a ledger holds it. */
-export interface HeldDecree {
-  readonly number: number
-  /** The ballot of the priest's latest vote for it; null where the priest learnt the decree without a vote. */
-  readonly ballot: Ballot | null
-  readonly decree: Decree
-  readonly passed: boolean
-}
 
 /** A read-only view of a ledger at one point in time. */
 export interface LedgerReading {
@@ -159,6 +152,22 @@ export const doubtRecordedIn = (disk: Disk, pages: string): string | null =>
     return state.doubted === lastHeader?.doubt ? null : state.doubted
   })
 
+/**
+ * Returns the decrees in the intact batches of a ledger's damaged pages, sorted by number. {@link readLedger} reads such
+ * a page only up to the damage. A decree counts as passed only if no lost record can have replaced it.
+ *
+ * @param folder as for {@link readLedger}
+ * @throws the file system's error if a page cannot be opened
+ */
+export function salvageDecrees(disk: Disk, folder: string | LedgerFolders): HeldDecree[] {
+  const { pages } = foldersIn(folder)
+  const { currentPages, lastHeader } = runToEnd(readPageHeaders(disk, pages))
+  const salvage = new Salvage()
+  for (const { page, size } of currentPages)
+    salvage.addPage(readSkippingBadSectors(disk, `${pages}/${pageName(page)}`, 0, size))
+  return salvage.decreesFrom(lastHeader?.kept?.from ?? 1)
+}
+
 /** Calls `reader.begin`, and returns a callback that feeds each batch's records to `reader`. */
 function batchesFor(reader: RecordReader | undefined): OnBatch {
   if (reader === undefined) return () => {}
@@ -263,11 +272,11 @@ export function* readRecords(
 export function openReading(disk: Disk, folder: string): LedgerReading | null {
   const opened = nullIfRefused(() => readLastPage(disk, `${folder}/ledger`))
   if (opened === null) return readLedger(disk, folder)
-  const { me, start, keptFrom, earlierDoubt, pages, state, batch, index } = opened
-  const indexOf = (place: number): DecreeIndex | null => {
-    if (place === pages.length - 1) return index
+  const { me, start, keptFrom, earlierDoubt, pages, state, batch, scanned } = opened
+  const scanOf = (place: number): ScanResult | null => {
+    if (place === pages.length - 1) return scanned
     const page = nullIfRefused(() => scanPage(disk, `${folder}/ledger`, pages, place))
-    return page === null || page.damaged.length > 0 ? null : page.index
+    return page === null || page.damaged.length > 0 ? null : page
   }
   let findings: readonly string[] | null = null
   let wasCutSince = false
@@ -297,7 +306,7 @@ export function openReading(disk: Disk, folder: string): LedgerReading | null {
       const met: Met = { findings: [], wasCutSince: false }
       let taken = 0
       for (const place of pages.keys()) {
-        const lying = indexOf(place)
+        const lying = scanOf(place)
         if (lying === null) {
           // This page is damaged. The priest may have fetched the lost decrees again and written them to any later
           // page, so fall back to reading the whole ledger.
@@ -327,8 +336,8 @@ interface LastPage {
   readonly state: DurableState
   /** The number of the last valid batch. */
   readonly batch: number
-  /** The index of the decrees in this page. */
-  readonly index: DecreeIndex
+  /** The scan of this page, with its last batch applied. */
+  readonly scanned: ScanResult
 }
 
 /** Recovers the ledger's state from its last page alone. Returns null if that page is not sufficient. */
@@ -337,11 +346,12 @@ function readLastPage(disk: Disk, folder: string): LastPage | null {
   const { currentPages: pages, lastHeader } = found
   if (lastHeader === null || !isUnbroken(pages, lastHeader.kept) || doubtOfPages(found, lastHeader) !== null)
     return null
-  const { last, state, index } = scanPage(disk, folder, pages, pages.length - 1)
+  const scanned = scanPage(disk, folder, pages, pages.length - 1)
+  const { last, state, index } = scanned
   if (last === null || state.holes.length > 0) return null
   applyBatch(state, index, last.batch, last.page, last.offset)
   const { me, start, kept, doubt } = lastHeader
-  return { me, start, keptFrom: kept?.from ?? 1, earlierDoubt: doubt, pages, state, batch: last.batch.number, index }
+  return { me, start, keptFrom: kept?.from ?? 1, earlierDoubt: doubt, pages, state, batch: last.batch.number, scanned }
 }
 
 /** Whether all retained pages of the ledger are present, with intact headers. */
@@ -432,7 +442,7 @@ function readingOf(
     refused: found.pages.flatMap(({ page, refusal }) =>
       refusal === null ? [] : [{ page: pageName(page), why: refusal }],
     ),
-    decrees: () => heldDecrees(disk, foldersIn(folder).pages, index, state.passedTo, met),
+    decrees: () => heldDecrees(disk, foldersIn(folder).pages, scanned, state.passedTo, met),
   }
 }
 
@@ -445,12 +455,13 @@ interface Met {
 function* heldDecrees(
   disk: Disk,
   folder: string,
-  index: DecreeIndex,
+  { index, pagesToRewrite }: ScanResult,
   passedTo: number,
   met: Met,
 ): Generator<HeldDecree> {
   for (const range of index.all()) {
-    for (const { from, ballot, decrees } of readRange(disk, folder, range, met)) {
+    const mended = pagesToRewrite.find(({ page }) => page === range.page)?.bytes.subarray(range.offset, range.end)
+    for (const { from, ballot, decrees } of mended ? readRuns(mended, range) : readRange(disk, folder, range, met)) {
       for (const [place, decree] of decrees.entries()) {
         const number = from + place
         yield { number, ballot, decree, passed: number <= passedTo }

@@ -10,12 +10,12 @@ import { applyBatch, DecreeIndex } from '../file/decree-index.js'
 import type { WholePage } from '../file/next-page.js'
 import {
   BLOCK_BYTES,
-  BODY_FROM,
   FOLLOWED_MARK,
-  FOLLOWED_OFFSET,
   type Header,
   isFollowedMark,
   type Kept,
+  layoutOf,
+  mendTail,
   pageName,
   pageNumber,
   readHeader,
@@ -26,6 +26,7 @@ import {
   type BatchesRead,
   isFailedSyncNoted,
   judgeLastPage,
+  judgeWithoutSeal,
   type PendingBatch,
   sealedTo,
   sealsOf,
@@ -45,13 +46,15 @@ export type ScanResult = Verdict & {
   /** Descriptions of damage that lost no promise or vote, because a later page's checkpoint repeats them. */
   readonly damaged: readonly string[]
   /**
-   * Descriptions of discarded writes that were never acknowledged: bytes after the last committed batch, or a batch
-   * whose fsync never completed.
+   * Descriptions of what interrupted writes have left: bytes after the last committed batch, a batch whose fsync never
+   * completed, or a spoilt block. Nothing that was acknowledged is lost.
    */
   readonly torn: readonly string[]
   /**
-   * Pages whose next page is lost. That page may have had the only durable copy of their last batch: after a failed
-   * fsync, the batch or the file's name may exist only in the OS cache. So they must be rewritten before use.
+   * Pages whose files cannot be relied on, with the bytes that `index` refers to. They must be rewritten before use:
+   * - A block was spoilt, and has been mended from its copy.
+   * - The next page is lost, and may have had the only durable copy of their last batch. After a failed fsync, the
+   *   batch or the file's name may exist only in the OS cache.
    */
   readonly pagesToRewrite: readonly WholePage[]
   /** The first decree number from which no vote was lost to truncation. */
@@ -122,8 +125,11 @@ function scanPlace(scan: PageScanner, disk: Disk, folder: string, pages: readonl
 /**
  * Verifies the checkpoint again, although `readPageHeaders` already did: a failing disk may not read it a second time.
  */
-const hasIntactCheckpoint = (header: Header, page: Buffer): boolean =>
-  isIntactCheckpoint(header, page.subarray(BODY_FROM, BODY_FROM + header.restatement.bytes))
+export const hasIntactCheckpoint = (header: Header, page: Buffer): boolean =>
+  isIntactCheckpoint(header, page.subarray(layoutOf(header.format).bodyFrom, batchesFrom(header)))
+
+/** Returns the offset of a page's first batch. */
+export const batchesFrom = ({ format, restatement }: Header): number => layoutOf(format).bodyFrom + restatement.bytes
 
 class PageScanner {
   private readonly bootId: string | null
@@ -131,7 +137,7 @@ class PageScanner {
   private readonly index = new DecreeIndex()
   private readonly damaged: string[] = []
   private readonly torn: string[] = []
-  private readonly pagesToRewrite: WholePage[] = []
+  private readonly pagesToRewrite = new Map<number, Buffer>()
   private state = emptyDurableState()
   private votesFrom = 1
   private verdict: Verdict = { doubt: 'there is no page', last: null }
@@ -173,8 +179,7 @@ class PageScanner {
       this.apply(pending)
       // The next page is lost, so is our last batch durable? It is if another batch follows, since a batch is written
       // only after the previous one was synced. Otherwise rewrite the page.
-      if (!isFollowed && batchAt(bytes, offset, link.batch + 1) === null)
-        this.pagesToRewrite.push({ page: header.page, bytes })
+      if (!isFollowed && batchAt(bytes, offset, link.batch + 1) === null) this.pagesToRewrite.set(header.page, bytes)
     }
     this.index.cutAfter(this.state.writtenTo)
     if (next === null || sameLink(link, next.before)) return
@@ -190,10 +195,15 @@ class PageScanner {
     const seals = sealsOf(bytes)
     const read = this.readBatches(header, bytes, seals?.newest.batch ?? Number.POSITIVE_INFINITY)
     const where = `${pageName(header.page)} at ${read.offset}`
-    this.verdict = judgeLastPage(bytes, read, seals, this.bootId, where, isFailedSyncNoted)
+    this.verdict =
+      seals === null
+        ? judgeWithoutSeal(header, bytes, read, this.bootId, where)
+        : judgeLastPage(bytes, read, seals, this.bootId, where, isFailedSyncNoted)
     if (this.verdict.last === null) {
       if (read.pending !== null) this.apply(read.pending)
-    } else if (read.link.batch !== seals?.newest.batch || !isAllZeros(bytes.subarray(read.offset))) {
+    } else if (seals === null) {
+      this.torn.push(`${where}: a power loss has spoilt a seal`)
+    } else if (read.link.batch !== seals.newest.batch || !isAllZeros(bytes.subarray(read.offset))) {
       this.torn.push(`${where}: cut, it was never synced`)
     }
   }
@@ -207,7 +217,8 @@ class PageScanner {
 
   result(): ScanResult {
     if (this.kept !== null) this.index.cutBefore(this.kept.from)
-    const { verdict, state, index, damaged, torn, pagesToRewrite, votesFrom } = this
+    const { verdict, state, index, damaged, torn, votesFrom } = this
+    const pagesToRewrite = [...this.pagesToRewrite].map(([page, bytes]) => ({ page, bytes }))
     return { ...verdict, state, index, damaged, torn, pagesToRewrite, votesFrom }
   }
 
@@ -219,12 +230,14 @@ class PageScanner {
     if (this.isFirst && header.before.batch > 0 && header.page !== this.kept?.page)
       this.damaged.push(`${pageName(header.page)}: the pages before it are missing`)
     this.isFirst = false
-    const bodyEnd = BODY_FROM + header.restatement.bytes
-    const { state, runs } = readCheckpoint(bytes.subarray(BODY_FROM, bodyEnd))
+    const { bodyFrom } = layoutOf(header.format)
+    const bodyEnd = batchesFrom(header)
+    const mendedFrom = mendTail(bytes)
+    const { state, runs } = readCheckpoint(bytes.subarray(bodyFrom, bodyEnd))
     this.state = state
     if (header.page === this.kept?.page) this.votesFrom = Math.max(this.kept.from, lastNumberIn(state) + 1)
     for (const { offset, end, ...run } of runs)
-      this.index.put({ ...run, page: header.page, offset: BODY_FROM + offset, end: BODY_FROM + end })
+      this.index.put({ ...run, page: header.page, offset: bodyFrom + offset, end: bodyFrom + end })
     let pending: PendingBatch | null = null
     let link = header.before
     let offset = bodyEnd
@@ -235,6 +248,11 @@ class PageScanner {
       pending = { batch, page: header.page, offset, before: link }
       link = nextLink(link, batch)
       offset += batch.bytes.length
+    }
+    // If reading has ended before the mended block, leave the file alone: what seems damaged may be readable next time.
+    if (mendedFrom !== null && mendedFrom < offset) {
+      this.pagesToRewrite.set(header.page, bytes)
+      this.torn.push(`${pageName(header.page)} at ${mendedFrom}: a spoilt block was mended from its copy`)
     }
     return { pending, link, offset }
   }
@@ -360,12 +378,13 @@ function summarizePage(disk: Disk, folder: string, page: number, latestFormat: n
       'USAGE',
       `${path} has format ${header.format}, this program reads formats up to ${latestFormat}: start the newer release that wrote it`,
     )
-  const checkpoint = readSkippingBadSectors(disk, path, BODY_FROM, header.restatement.bytes)
+  const { bodyFrom, markOffset } = layoutOf(header.format)
+  const checkpoint = readSkippingBadSectors(disk, path, bodyFrom, header.restatement.bytes)
   const isReadable =
     isIntactCheckpoint(header, checkpoint) &&
     header.page === page &&
     nullIfMalformed(() => readCheckpoint(checkpoint)) !== null
-  const mark = isReadable ? readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length) : null
+  const mark = isReadable ? readOrNull(disk, path, markOffset, FOLLOWED_MARK.length) : null
   return {
     page,
     size,

@@ -1,7 +1,7 @@
 import { type Disk, errorCode, readSkippingBadSectors, writeAll } from '../disk/disk.js'
 import { type Batch, type ChainLink, SECTOR_BYTES, sameLink, zeroSectors } from '../file/batch.js'
 import { writeFrame } from '../file/checksummed-frame.js'
-import { type Header, readSeal, type Seal, sealOffset } from '../file/page.js'
+import { type Header, layoutOf, readSeal, type Seal, sealOffset } from '../file/page.js'
 
 /**
  * Distinguishes a torn write from damage in the last page of a ledger.
@@ -42,8 +42,8 @@ export interface Seals {
 }
 
 /**
- * Returns a page's two seals (commit records), or null if one is damaged or they are not for consecutive batches. Every
- * page is created with both, so an unreadable seal always means damage.
+ * Returns a page's two seals (commit records), or null if one is unreadable or they are not for consecutive batches.
+ * Every page is created with both.
  */
 export function sealsOf(page: Buffer): Seals | null {
   const even = readSeal(page, sealOffset(0))
@@ -74,13 +74,12 @@ export function sealedTo(page: Buffer): number {
 export function judgeLastPage(
   page: Buffer,
   read: BatchesRead,
-  seals: Seals | null,
+  seals: Seals,
   bootId: string | null,
   where: string,
   isFailedSyncNoted: (seal: Seal) => boolean,
 ): Verdict {
   const { pending, link, offset } = read
-  if (seals === null) return inDoubt(where, 'a seal is damaged')
   if (pending === null) return inDoubt(where, 'its first batch is damaged')
   const { older, newest } = seals
   if (link.batch === newest.batch) {
@@ -92,6 +91,40 @@ export function judgeLastPage(
     return { doubt: null, last: pending }
   return inDoubt(where, `batch ${link.batch + 1}, which is sealed, is damaged`)
 }
+
+/**
+ * Like {@link judgeLastPage}, for a page that lacks an intact pair of seals. That is damage, unless a power loss has
+ * spoilt the block of the seal that was being written. The other seal then names the last batch that must be intact. If
+ * the batch after it is intact too, it counts, since its seal may have been synced and spoilt later.
+ */
+export function judgeWithoutSeal(
+  { format }: Header,
+  page: Buffer,
+  { pending, link }: BatchesRead,
+  bootId: string | null,
+  where: string,
+): Verdict {
+  const left = readSeal(page, sealOffset(0)) ?? readSeal(page, sealOffset(1))
+  const wasSpoilt =
+    layoutOf(format).copiesTail &&
+    left !== null &&
+    isOfOtherBoot(left, bootId) &&
+    isSpoilt(page, sealOffset(left.batch + 1))
+  if (!wasSpoilt || pending === null) return inDoubt(where, 'a seal is damaged')
+  if (sameLink(left, link) || sameLink(left, pending.before)) return { doubt: null, last: pending }
+  return inDoubt(where, 'a seal and a batch are damaged')
+}
+
+const SEAL_FIELDS = ['"batch"', '"chain"', '"zeros"', '"boot"']
+
+/** Whether nothing is left of the seal at `offset`. A few flipped bits are damage, and no sign of a power loss. */
+function isSpoilt(page: Buffer, offset: number): boolean {
+  const sector = page.subarray(offset, offset + SECTOR_BYTES)
+  return !SEAL_FIELDS.some((field) => sector.includes(field))
+}
+
+const isOfOtherBoot = ({ boot }: Seal, bootId: string | null): boolean =>
+  boot !== null && bootId !== null && boot !== bootId
 
 const inDoubt = (where: string, what: string): Verdict => ({ doubt: `${where}: ${what}`, last: null })
 
@@ -105,8 +138,7 @@ const inDoubt = (where: string, what: string): Verdict => ({ doubt: `${where}: $
  */
 function wasTorn(page: Buffer, seal: Seal, bootId: string | null, isFailedSyncNoted: (seal: Seal) => boolean): boolean {
   if (seal.end > page.length || zeroSectors(page.subarray(seal.from, seal.end)) <= seal.zeros) return false
-  const isOfOtherBoot = seal.boot !== null && bootId !== null && seal.boot !== bootId
-  return isOfOtherBoot || isFailedSyncNoted(seal)
+  return isOfOtherBoot(seal, bootId) || isFailedSyncNoted(seal)
 }
 
 /**

@@ -1,6 +1,6 @@
 import { nameOf } from '@paxon/synod'
 import type { ParliamentError } from '@paxon/wire'
-import { FOLLOWED_MARK, FOLLOWED_OFFSET } from '../../src/file/page.js'
+import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.js'
 import { readLedger } from '../../src/index.js'
 import {
   ALPHA,
@@ -522,7 +522,7 @@ test.each<[string, (machine: Machine) => void]>([
   const machine = startedAgain()
   harm(machine)
   const marked = machine.bytes(2)
-  FOLLOWED_MARK.copy(marked, FOLLOWED_OFFSET)
+  FOLLOWED_MARK.copy(marked, layoutOf(1).markOffset)
   expect(machine.open().opened.case).not.toBe('in doubt')
   expect(machine.bytes(2).equals(marked)).toBe(true)
   expect(pagesOf(machine)).toContain('00000003.page')

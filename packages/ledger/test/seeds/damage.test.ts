@@ -1,6 +1,6 @@
 import { SHORT_CHAIN_LEVEL } from '@paxon/law'
 import { applyRecord, birthOf } from '@paxon/synod'
-import { FOLLOWED_MARK, FOLLOWED_OFFSET } from '../../src/file/page.js'
+import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.js'
 import { readLedger } from '../../src/index.js'
 import { foldersIn, readOpening } from '../../src/opening/opening-cases.js'
 import { ALPHA, FOLDER, FOUNDING, Machine, PAGES, passedTo, plain, promised, textOf, voted } from '../kit.js'
@@ -178,7 +178,10 @@ test('the page of a new birth is lost before all old pages were moved away: no e
     machine.disk.rename(machine.page(page).replace(PAGES, `${PAGES}/doubted-4`), machine.page(page))
   // Releases up to 0.13.0 wrote no marks, which would show the loss too.
   for (const page of [1, 2])
-    machine.replace(page, machine.bytes(page).fill(0, FOLLOWED_OFFSET, FOLLOWED_OFFSET + FOLLOWED_MARK.length))
+    machine.replace(
+      page,
+      machine.bytes(page).fill(0, layoutOf(1).markOffset, layoutOf(1).markOffset + FOLLOWED_MARK.length),
+    )
   machine.disk.remove(machine.page(4))
   const { opened, durableState } = machine.open()
   expect(opened).toMatchObject({ case: 'in doubt', me: { birth: '00000000000000b3' } })

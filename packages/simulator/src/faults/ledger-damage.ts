@@ -1,4 +1,13 @@
-import { type LedgerReading, readLedger, type SimulatedDisk, type WrittenRecord } from '@paxon/ledger'
+import {
+  BLOCK_BYTES,
+  type BlockFate,
+  type LedgerReading,
+  layoutOf,
+  readHeader,
+  readLedger,
+  type SimulatedDisk,
+  type WrittenRecord,
+} from '@paxon/ledger'
 import type { Birth } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
@@ -99,14 +108,9 @@ export class LedgerCondition {
   }
 }
 
-/**
- * The offsets in a ledger file of its header, its two commit records and its checkpoint. The file is unreadable without
- * them.
- */
-const VITAL_OFFSETS = [0, 4_096, 8_192, 12_288]
+/** The offsets of a ledger file's two commit records. */
+const SEAL_OFFSETS = [4_096, 8_192]
 const VITAL_BYTES = 400
-/** The offset of the sector that marks a page as followed by another. */
-const MARK_OFFSET = 4_608
 const FLIPS_MAX = 3
 /**
  * The share of the damage under a running priest that hits its last vote, whose decree others are most likely to lack.
@@ -116,7 +120,10 @@ const LAST_VOTE_SHARE = 1 / 2
 export interface Damage {
   /** A description for the log. */
   readonly what: string
-  /** Whether a sector of the last batch was zeroed. After a power loss, that batch looks as if it was never synced. */
+  /**
+   * Whether a sector of the last batch, or a commit record, was zeroed. After a power loss, that batch can look as if it
+   * was never synced.
+   */
   readonly isZeroed: boolean
   /** The loss of the newest page shows only by the mark in the page before it, so losing both looks like a rollback. */
   readonly lost?: 'a page' | 'a mark' | undefined
@@ -140,6 +147,7 @@ export function damagePage(
   const name = vote?.page ?? (chance.happens(0.5) ? (pages[pages.length - 1] ?? '') : chance.pick(pages))
   const path = `${folder}/ledger/${name}`
   const last = lastBatch(disk, folder)
+  const layout = layoutIn(disk, path)
   const at = vote?.offset ?? drawOffset(disk, path, chance)
   const damage = (what: string): Damage => ({ what: `${name}: ${what}`, isZeroed: false })
   const change = (act: () => void) => (live === null ? act() : live.change(name, act))
@@ -156,8 +164,13 @@ export function damagePage(
       change(() => {
         for (const [index, byte] of disk.read(path, from, SECTOR_BYTES).entries()) disk.flip(path, from + index, byte)
       })
-      const isZeroed = last === null || (name === last.page && from + SECTOR_BYTES > last.offset)
-      return { ...damage(`a sector of zeros at ${from}`), isZeroed, lost: from === MARK_OFFSET ? 'a mark' : undefined }
+      const isSeal = layout.copiesTail && SEAL_OFFSETS.includes(from)
+      const isZeroed = last === null || (name === last.page && (isSeal || from + SECTOR_BYTES > last.offset))
+      return {
+        ...damage(`a sector of zeros at ${from}`),
+        isZeroed,
+        lost: from === layout.markOffset ? 'a mark' : undefined,
+      }
     }
     case 'cut':
       change(() => disk.cut(path, at))
@@ -194,6 +207,24 @@ export function damageSnapshot(disk: SimulatedDisk, folder: string, chance: Chan
   return `${name}: ${fault === 'flip' ? 'a bit flipped' : 'cut off'} at ${at}`
 }
 
+/**
+ * Draws what a power loss does to the whole blocks that were being written in a priest's ledger and snapshots. Pages
+ * of an older format lose only sectors. Noise never comes with a written block: a batch of noise behind an intact
+ * commit record rightly puts a ledger in doubt.
+ */
+export function spoiltBlocks(disk: SimulatedDisk, chance: Chance): BlockFate {
+  const zeros = Uint8Array.of(0)
+  const noise = Uint8Array.from({ length: 61 }, () => chance.integer(0, 255))
+  const fates: ReturnType<BlockFate>[] = chance.happens(0.5) ? [zeros, 'old', 'new', 'sectors'] : [zeros, noise, 'old']
+  return (path) => {
+    const isProof = path.endsWith('.page') ? layoutIn(disk, path).copiesTail : /\/(ledger|snapshots)\//.test(path)
+    return isProof ? chance.pick(fates) : 'sectors'
+  }
+}
+
+const layoutIn = (disk: SimulatedDisk, path: string) =>
+  layoutOf(readHeader(Buffer.from(disk.read(path, 0, BLOCK_BYTES)))?.format ?? 1)
+
 /** Returns where the last batch's records begin; null if it has none. */
 function lastBatch(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'page' | 'offset'> | null {
   const records: WrittenRecord[] = []
@@ -215,9 +246,10 @@ function lastVote(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'pag
   return records.findLast(({ record }) => record.type === 'Voted') ?? null
 }
 
-/** Picks an offset near one of `VITAL_OFFSETS`, or anywhere up to the last written byte. */
+/** Picks an offset in the header, a commit record or the checkpoint, or anywhere up to the last written byte. */
 function drawOffset(disk: SimulatedDisk, path: string, chance: Chance): number {
-  if (chance.happens(0.4)) return chance.pick(VITAL_OFFSETS) + chance.integer(0, VITAL_BYTES)
+  const vital = [0, ...SEAL_OFFSETS, layoutIn(disk, path).bodyFrom]
+  if (chance.happens(0.4)) return chance.pick(vital) + chance.integer(0, VITAL_BYTES)
   const bytes = disk.read(path, 0, disk.size(path))
   const last = bytes.findLastIndex((byte) => byte !== 0)
   return chance.integer(0, Math.max(0, last))
