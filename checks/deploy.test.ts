@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { backup } from '../packages/parliament/src/commands/backup.js'
 import { serve } from '../packages/parliament/src/commands/serve.js'
-import { readPlainly, resolveSettings, type Settings } from '../packages/parliament/src/settings/settings.js'
+import { readPlainly, resolveSettings, type Settings } from '../packages/parliament/src/input/settings.js'
 import { EXIT_INVARIANT, EXIT_LEDGER } from '../packages/priest/src/stopping.js'
 
 const root = join(__dirname, '..')

@@ -82,28 +82,6 @@ const ASK_AGAIN_MS = 100
 export const isShutOut = ({ secretError, handshakeError, isForeign }: PriestAnswer): boolean =>
   secretError !== null || handshakeError !== undefined || isForeign === true
 
-/**
- * Queries `urls` concurrently, then the addresses that `leadsTo` finds in the answers. Each address is queried once.
- * @internal
- */
-export async function askEachPriest<Answer>(
-  urls: Iterable<string>,
-  ask: (url: string) => Promise<Answer>,
-  leadsTo: (answer: Answer) => readonly string[],
-): Promise<Map<string, Answer>> {
-  const asked = new Set<string>()
-  const answers = new Map<string, Answer>()
-  const visit = async (url: string): Promise<void> => {
-    if (asked.has(url)) return
-    asked.add(url)
-    const answer = await ask(url)
-    answers.set(url, answer)
-    await Promise.all(leadsTo(answer).map(visit))
-  }
-  await Promise.all([...urls].map(visit))
-  return answers
-}
-
 type Done = (answer: PriestAnswer) => void
 
 /**

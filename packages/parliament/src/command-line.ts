@@ -4,12 +4,12 @@ import yargs, { type Argv } from 'yargs'
 import { Parser } from 'yargs/helpers'
 import { COMMANDS, commandName, type Entry, HELP_SECTIONS, nameOfOther, USUAL_SECTIONS } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
+import { readOrRefuse, type Setting, yesOrNo } from './input/settings.js'
+import { shownPath } from './input/value-parsers.js'
 import { EXIT, printText } from './output/print-and-exit-codes.js'
 import { wrap } from './output/wrap.js'
 import { runCommand } from './run-command.js'
 import { runningCommand } from './running-command.js'
-import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
-import { shownPath } from './settings/value-parsers.js'
 
 // Parses command lines with yargs, and prints help and shell completions. Parsing has two steps: the first words select
 // the command, then its module is loaded and declares its flags to yargs.

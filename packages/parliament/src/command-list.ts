@@ -1,5 +1,5 @@
 import type { Command } from './define-command.js'
-import type { Settings } from './settings/settings.js'
+import type { Settings } from './input/settings.js'
 
 /** An entry of the command table. Its module is loaded on demand, since loading all commands takes half a second. */
 export interface Entry {

@@ -1,5 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Resolved, Settings } from './settings/settings.js'
+import type { Resolved, Settings } from './input/settings.js'
 
 /** The parsed command line that a command's `run` receives. */
 export interface Call<S extends Settings> extends Resolved<S> {

@@ -12,21 +12,23 @@
  *
  * Programs do not import this file. They get library.ts (`paxon`), or a file in entries/ (`paxon/client` and others).
  *
- * The folders:
+ * The folders, from the lowest layer up. Each imports only from lower ones, as packages/floors.json declares:
  *
- * - commands/: the commands, each with its flags, help and examples
- * - settings/: shared flags, value parsers, and how a command finds the priests
+ * - input/: how a setting gets its value, and the parsers of values, JSON and secret files
  * - output/: printing, exit codes, logs and backup files
- * - charter/: the folder of secrets, CA and founders that a parliament's machines share, and the checks for rotating
- *   them
- * - serving/: running a priest from a charter, founding a parliament, and installing a restored ledger
- * - reloading/: rereading secrets and certificates while a process runs
- * - running/: the child commands of `lock` and `watch`, and the guard process that stops them if this one dies
+ * - charter/: the folder of secrets, CA and founders that a parliament's machines share
+ * - reloading/: rereading secrets and renewing certificates while a process runs
+ * - settings/: the flags that commands share, and the addresses and clients that follow from them
+ * - survey/: finding all priests from a few addresses, and their status and health
  * - importing/: the file formats of `import`, and writing the changes of `import --sync` and `undo`
+ * - running/: the child commands of `lock` and `watch`, and the guard process that stops them if this one dies
+ * - charter-check/: which charter each priest has loaded, and the next step of a rotation
  * - console/: the local server of the web console
+ * - serving/: running a priest from a charter, founding a parliament, and installing a restored ledger
+ * - commands/: the commands, each with its flags, help and examples
  * - entries/: the subpaths of `paxon`, including adapters for other libraries
  *
- * Read define-command.ts first, then run-command.ts, settings/settings.ts, commands/get-and-put.ts (a client command)
+ * Read define-command.ts first, then run-command.ts, input/settings.ts, commands/get-and-put.ts (a client command)
  * and serving/serve.ts (a server). See also:
  *
  * - docs/internals/ARCHITECTURE.md: the packages below this one, and how data flows through them
@@ -36,10 +38,10 @@
 
 import { COMMANDS, commandName } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
+import { readPlainly } from './input/settings.js'
 import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
 import { runCommand } from './run-command.js'
 import { runningCommand } from './running-command.js'
-import { readPlainly } from './settings/settings.js'
 
 export { endProcess } from './output/print-and-exit-codes.js'
 

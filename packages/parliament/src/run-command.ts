@@ -1,9 +1,9 @@
 import { ParliamentError } from '@paxon/wire'
 import type { Command } from './define-command.js'
+import { resolveSettings } from './input/settings.js'
 import { warn } from './output/print-and-exit-codes.js'
 import { runningCommand } from './running-command.js'
 import { reachingFlags } from './settings/reaching-flags.js'
-import { resolveSettings } from './settings/settings.js'
 import { variableWarnings } from './settings/variables.js'
 
 /**

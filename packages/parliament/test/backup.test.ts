@@ -6,9 +6,9 @@ import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { backupOf, beginningOf, LEASED } from '../../../testing/god/backups.js'
+import { howToStart } from '../src/charter/how-to-start.js'
 import { backup } from '../src/commands/backup.js'
 import { run } from '../src/index.js'
-import { howToStart } from '../src/output/how-to-start.js'
 import { runCommand } from '../src/run-command.js'
 
 let printed: string

@@ -7,11 +7,11 @@ import { rootCertificates } from 'node:tls'
 import type { PriestAnswer } from '@paxon/messenger'
 import { type CharterUse, encodeClients, type LoadedCharter } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
-import { findPriests } from '../src/charter/checking/find-priests.js'
-import { readLocalCharter } from '../src/charter/checking/local-charter.js'
-import { reportOn } from '../src/charter/checking/report.js'
-import { reportText } from '../src/charter/checking/report-text.js'
 import { newAuthority } from '../src/charter/x509.js'
+import { findPriests } from '../src/charter-check/find-priests.js'
+import { readLocalCharter } from '../src/charter-check/local-charter.js'
+import { reportOn } from '../src/charter-check/report.js'
+import { reportText } from '../src/charter-check/report-text.js'
 
 // `parliament charter` with real files, and priests that have loaded them unless a scene says otherwise.
 

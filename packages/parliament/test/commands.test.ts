@@ -64,8 +64,8 @@ jest.mock('@paxon/god', () => ({
     }
   },
 }))
-jest.mock('../src/commands/ask-all-priests.js', () => ({
-  ...jest.requireActual<object>('../src/commands/ask-all-priests.js'),
+jest.mock('../src/survey/ask-all-priests.js', () => ({
+  ...jest.requireActual<object>('../src/survey/ask-all-priests.js'),
   askStatus: async (_: string, parliament: string | null) => {
     mockAsked.push(parliament)
     mockOnAsked()

@@ -5,9 +5,8 @@ import { isLoopback } from '@paxon/messenger'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { list as listCommand } from '../src/commands/list.js'
 import { run } from '../src/index.js'
-import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
-import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
-import { secretFrom } from '../src/settings/shared-flags.js'
+import { secretFrom } from '../src/input/secret-file.js'
+import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/input/settings.js'
 import {
   duration,
   hostPort,
@@ -20,7 +19,8 @@ import {
   url,
   urls,
   wholeNumber,
-} from '../src/settings/value-parsers.js'
+} from '../src/input/value-parsers.js'
+import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
 
 const settings = {
   listen: value('where', (text) => text.toUpperCase(), { env: 'PARLIAMENT_LISTEN', default: 'NOWHERE' }),

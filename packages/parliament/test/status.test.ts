@@ -1,10 +1,10 @@
 import { nameOf } from '@paxon/synod'
 import { standingOf } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
-import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/ask-all-priests.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print-and-exit-codes.js'
-import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/output/status-table.js'
 import type { PriestAddresses } from '../src/settings/priests.js'
+import { type StatusAnswer, type StatusLine, statusLines, untoldLine } from '../src/survey/ask-all-priests.js'
+import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/survey/status-table.js'
 
 const PRESENT: StatusLine = {
   name: nameOf('alpha'),
@@ -228,7 +228,7 @@ const all = { alpha: 'ws://alpha:1', beta: 'ws://beta:1', gamma: 'ws://gamma:1' 
 
 test('from one priest all others are found, and each is asked once; one that does not answer is shown by its name', async () => {
   const { ask, asked } = world({ 'ws://alpha:1': ALPHA, 'ws://gamma:1': GAMMA }, all)
-  const lines = await survey(addresses(['ws://alpha:1']), ask)
+  const lines = await statusLines(addresses(['ws://alpha:1']), ask)
   expect(lines.map(({ name, present, pid }) => [name, present, pid])).toEqual([
     ['alpha', true, 1],
     ['beta', false, null],
@@ -242,7 +242,7 @@ test('a priest that was reached at another address than it advertises is shown o
     { 'ws://localhost:1': ALPHA, 'ws://localhost:2': BETA },
     { alpha: 'ws://alpha:1', beta: 'ws://beta:1' },
   )
-  const lines = await survey(addresses(['ws://localhost:1', 'ws://localhost:2']), ask)
+  const lines = await statusLines(addresses(['ws://localhost:1', 'ws://localhost:2']), ask)
   expect(lines.map(({ name, present }) => [name, present])).toEqual([
     ['alpha', true],
     ['beta', true],
@@ -251,14 +251,14 @@ test('a priest that was reached at another address than it advertises is shown o
 
 test('a priest that answers at two addresses is shown once', async () => {
   const { ask } = world({ 'ws://alpha:1': ALPHA, 'ws://localhost:1': ALPHA }, { alpha: 'ws://alpha:1' })
-  expect(await survey(addresses(['ws://alpha:1', 'ws://localhost:1']), ask)).toHaveLength(1)
+  expect(await statusLines(addresses(['ws://alpha:1', 'ws://localhost:1']), ask)).toHaveLength(1)
 })
 
 test('addresses that were only guessed are not shown when nobody answers there', async () => {
   const { ask } = world({ 'ws://127.0.0.1:4701': ALPHA }, {})
   const guesses = ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702']
-  expect((await survey(addresses(guesses, { guessed: true }), ask)).map(({ name }) => name)).toEqual(['alpha'])
-  expect((await survey(addresses(guesses), ask)).map(({ name, url }) => name ?? url)).toEqual([
+  expect((await statusLines(addresses(guesses, { guessed: true }), ask)).map(({ name }) => name)).toEqual(['alpha'])
+  expect((await statusLines(addresses(guesses), ask)).map(({ name, url }) => name ?? url)).toEqual([
     'alpha',
     'ws://127.0.0.1:4702',
   ])
@@ -266,14 +266,14 @@ test('addresses that were only guessed are not shown when nobody answers there',
 
 test('when nobody answers, the priests of an island are shown by name, with nulls', async () => {
   const { ask } = world({}, {})
-  const [line] = await survey(addresses(['ws://beta:1'], { names: new Map([['ws://beta:1', BETA]]) }), ask)
+  const [line] = await statusLines(addresses(['ws://beta:1'], { names: new Map([['ws://beta:1', BETA]]) }), ask)
   expect(line).toMatchObject({ name: 'beta', url: 'ws://beta:1', present: false, role: null, passed: null, pid: null })
 })
 
 test('a priest that was made absent is shown as absent, even at an address that was guessed', async () => {
   const ask = async (url: string) => (url === 'ws://127.0.0.1:4701' ? 'absent' : null)
   const guesses = ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702']
-  const lines = await survey(addresses(guesses, { guessed: true }), ask)
+  const lines = await statusLines(addresses(guesses, { guessed: true }), ask)
   expect(lines).toMatchObject([{ url: 'ws://127.0.0.1:4701', present: false, absent: true, pid: null }])
   expect(statusTable(lines, false)[1]).toMatch(/4701 +absent$/)
 })
@@ -281,7 +281,7 @@ test('a priest that was made absent is shown as absent, even at an address that 
 test('a priest that is known inside by its host and outside by a port is shown as missing once', async () => {
   const outside = { alpha: 'ws://127.0.0.1:1', beta: 'ws://127.0.0.1:2', gamma: 'ws://127.0.0.1:3' }
   const { ask } = world({ 'ws://alpha:1': ALPHA, 'ws://gamma:1': GAMMA }, outside)
-  const lines = await survey(addresses(['ws://alpha:1', 'ws://beta:1', 'ws://gamma:1']), ask)
+  const lines = await statusLines(addresses(['ws://alpha:1', 'ws://beta:1', 'ws://gamma:1']), ask)
   expect(lines.map(({ name, pid }) => [name, pid])).toEqual([
     ['alpha', 1],
     ['beta', null],
@@ -293,7 +293,7 @@ test('a frozen priest is shown at the address that keeps us waiting, not at one 
   const { ask } = world({ 'ws://alpha:1': ALPHA }, { beta: 'ws://127.0.0.1:2' })
   const frozenAt = async (frozen: string) => {
     const askFrozen = (url: string) => (url === frozen ? Promise.resolve('silent' as const) : ask(url))
-    return (await survey(addresses(['ws://alpha:1', 'ws://beta:1']), askFrozen)).slice(1).map(({ url }) => url)
+    return (await statusLines(addresses(['ws://alpha:1', 'ws://beta:1']), askFrozen)).slice(1).map(({ url }) => url)
   }
   expect(await frozenAt('ws://beta:1')).toEqual(['ws://beta:1'])
   expect(await frozenAt('ws://127.0.0.1:2')).toEqual(['ws://127.0.0.1:2'])
@@ -307,7 +307,11 @@ describe('of two parliaments that both have an alpha and a beta', () => {
     return (url: string) => (url.startsWith('ws://near') ? here : there).ask(url)
   }
   const shown = async (ask: ReturnType<typeof both>) =>
-    (await survey(addresses([near.alpha, far.alpha]), ask)).map(({ name, url, parliament }) => [name, url, parliament])
+    (await statusLines(addresses([near.alpha, far.alpha]), ask)).map(({ name, url, parliament }) => [
+      name,
+      url,
+      parliament,
+    ])
 
   test('all are shown', async () => {
     const ask = both({ [near.alpha]: ALPHA, [near.beta]: BETA }, { [far.alpha]: ALPHA, [far.beta]: BETA })

@@ -6,8 +6,8 @@ import { temporaryFolder } from '../../../testing/folder.js'
 import { anyCharacter } from '../../../testing/property-tests.js'
 import { god } from '../src/commands/god.js'
 import { run } from '../src/index.js'
-import { inputJson } from '../src/settings/json-input.js'
-import { resolveSettings } from '../src/settings/settings.js'
+import { inputJson } from '../src/input/json-input.js'
+import { resolveSettings } from '../src/input/settings.js'
 import { variableWarnings } from '../src/settings/variables.js'
 
 // What people write into variables, config files and stdin is used, or a message says why not. No command here gets as

@@ -2,9 +2,9 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { cleanCertificates, PEM_BYTES_MAX } from '@paxon/messenger'
 import { ParliamentError, quoted } from '@paxon/wire'
-import { inputJson } from '../settings/json-input.js'
-import { SECRET_BYTES_MAX, secretIn } from '../settings/shared-flags.js'
-import { fileBytes, shownPath } from '../settings/value-parsers.js'
+import { inputJson } from '../input/json-input.js'
+import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.js'
+import { fileBytes, shownPath } from '../input/value-parsers.js'
 import { type Founder, foundersFrom } from './hosts.js'
 
 // A charter is a folder with the secrets, the CA and the configuration that all machines of a parliament share. It

@@ -1,10 +1,10 @@
 import { setPresence } from '@paxon/god'
 import { command } from '../define-command.js'
+import { secretFrom } from '../input/secret-file.js'
+import { priestArgument } from '../input/value-parsers.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { secretFrom } from '../settings/shared-flags.js'
-import { priestArgument } from '../settings/value-parsers.js'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({

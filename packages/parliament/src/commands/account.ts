@@ -10,12 +10,12 @@ import type {
 import { withoutControls } from '@paxon/law'
 import { cleanText, counted, ParliamentError, quoted, sizeText, timeText } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
+import { flag, type Reader, type Setting, type Settings, type Values, value } from '../input/settings.js'
+import { keyTtl as daysOrLess, wholeNumber } from '../input/value-parsers.js'
 import { advice } from '../output/advice.js'
 import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
-import { quotaText } from '../output/status-table.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
-import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
+import { quotaText } from '../survey/status-table.js'
 
 // Defines the flag `--read` or `--write`. Neither can be set in a config file, where it would apply to every account.
 

@@ -8,7 +8,7 @@ import { adoptFolder } from '../serving/adopt.js'
 import { placeOf } from '../serving/place.js'
 import { requiredCharter } from '../settings/charter.js'
 import { deadline } from '../settings/shared-flags.js'
-import { accessWith } from './ask-all-priests.js'
+import { accessWith } from '../survey/ask-all-priests.js'
 import { settings as ofServe } from './serve.js'
 
 const { charter, host, dir, 'secret-file': secretFile, 'tls-ca': tlsCa } = ofServe

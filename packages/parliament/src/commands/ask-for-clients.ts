@@ -12,13 +12,13 @@ import {
   type WithClients,
   withClients,
 } from '@paxon/wire'
+import type { Values } from '../input/settings.js'
 import { printNote } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { type citizenSettings, priestAddresses } from '../settings/priests.js'
-import type { Values } from '../settings/settings.js'
 import { countdown } from '../settings/shared-flags.js'
-import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
+import { accessWith, askStatus, surveyPriests } from '../survey/ask-all-priests.js'
 
 type Where = Values<typeof citizenSettings>
 

@@ -2,10 +2,10 @@ import { auditJson, audit as auditOf, auditProse, figure } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { wholeNumber } from '../input/value-parsers.js'
 import { EXIT, print, printLines, wantsColours } from '../output/print-and-exit-codes.js'
 import { colouredAudit } from '../output/story-lines.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   decree: value<number | null>(

@@ -3,14 +3,14 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asErrno, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
+import type { Values } from '../input/settings.js'
 import { readBackupName } from '../output/backup-folder.js'
 import { checkBackupFile } from '../output/backup-target.js'
 import { printNote } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { type citizenSettings, priestAddresses } from '../settings/priests.js'
-import type { Values } from '../settings/settings.js'
 import { countdown } from '../settings/shared-flags.js'
-import { accessWith, askStatus, isOver, surveyPriests } from './ask-all-priests.js'
+import { accessWith, askStatus, isOver, surveyPriests } from '../survey/ask-all-priests.js'
 
 const ASK_AGAIN_MS = 500
 

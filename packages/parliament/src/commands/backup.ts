@@ -3,13 +3,13 @@ import { jsonLine } from '@paxon/law'
 import { BackupCheck, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError, sizeText } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { orNull, type Settings, value } from '../input/settings.js'
+import { keyTtl, path, wholeNumber } from '../input/value-parsers.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
 import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.js'
 import { Progress } from '../output/progress.js'
 import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.js'
-import { orNull, type Settings, value } from '../settings/settings.js'
-import { keyTtl, path, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {

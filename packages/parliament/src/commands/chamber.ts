@@ -4,10 +4,11 @@ import { json as jsonOf } from 'node:stream/consumers'
 import { isLoopback, type TlsOptions } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { secretFrom } from '../input/secret-file.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { chamberToken, givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { originFrom, secretFrom } from '../settings/shared-flags.js'
+import { originFrom } from '../settings/shared-flags.js'
 
 export const chamber = command({
   usage: 'chamber',

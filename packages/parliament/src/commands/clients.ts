@@ -10,12 +10,12 @@ import {
   timeText,
 } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { duration, oneOf } from '../input/value-parsers.js'
 import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
 import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.js'
-import { flag, type Settings, value } from '../settings/settings.js'
 import { networkDefault } from '../settings/shared-flags.js'
-import { duration, oneOf } from '../settings/value-parsers.js'
 import { askForClients } from './ask-for-clients.js'
 
 const SHOWN_MAX = 20

@@ -2,10 +2,7 @@ import type { Citizen, Put, TransactRequest, TransactStep, WriteOptions } from '
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError, sizeText } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
-import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
-import { withUndoLine } from '../output/undo-line.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Settings, type Values, value } from '../settings/settings.js'
+import { flag, type Settings, type Values, value } from '../input/settings.js'
 import {
   bytesOrStdin,
   keyArgument,
@@ -15,7 +12,10 @@ import {
   utf8Argument,
   valueOrStdin,
   wholeNumber,
-} from '../settings/value-parsers.js'
+} from '../input/value-parsers.js'
+import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
+import { withUndoLine } from '../output/undo-line.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
 
 /**
  * A write operation shared by two commands: `decree put` prints a line for humans and uses the common exit codes, while
@@ -335,7 +335,7 @@ const transact = command({
 /** Parses the transaction's JSON; the client library validates its content. @throws ParliamentError USAGE */
 async function transactionFrom(bytes: Uint8Array) {
   // Imported lazily, so that `put` and the other writes start quickly.
-  const { inputJson } = await import('../settings/json-input.js')
+  const { inputJson } = await import('../input/json-input.js')
   try {
     return inputJson(bytes) as TransactRequest<readonly TransactStep[], readonly TransactStep[]>
   } catch (error) {

@@ -1,10 +1,10 @@
 import type { Got } from '@paxon/citizen'
 import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
+import { flag, type Settings } from '../input/settings.js'
+import { keyArgument } from '../input/value-parsers.js'
 import { EXIT, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen } from '../settings/priests.js'
-import { flag, type Settings } from '../settings/settings.js'
-import { keyArgument } from '../settings/value-parsers.js'
 import { WRITES, type Write } from './decree.js'
 import { readKey, readSettings, recencyOf } from './inquire.js'
 

@@ -3,13 +3,14 @@ import { type TlsOptions, withTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { type HealthReport, ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { flag, list, orNull, type Settings, type Values, value } from '../input/settings.js'
+import { type HostPort, hostPort, hostPortText, names } from '../input/value-parsers.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { chamberToken, godEnvironment } from '../settings/god.js'
-import { flag, list, orNull, type Settings, type Values, value } from '../settings/settings.js'
 import {
   acceptSecrets,
   countdown,
@@ -20,7 +21,6 @@ import {
   secretFile,
 } from '../settings/shared-flags.js'
 import { tlsSettings } from '../settings/tls.js'
-import { type HostPort, hostPort, hostPortText, names } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
 import { greet } from './greeting.js'
 
@@ -94,7 +94,10 @@ const CHECK_MS = 5_000
 
 /** Imports the health check lazily, since only `--greet` needs it. */
 async function checkHealth(urls: readonly string[], secretFile: string | null, tls: TlsOptions): Promise<HealthReport> {
-  const [{ examine }, { accessWith }] = await Promise.all([import('./health.js'), import('./ask-all-priests.js')])
+  const [{ examine }, { accessWith }] = await Promise.all([
+    import('../survey/examine.js'),
+    import('../survey/ask-all-priests.js'),
+  ])
   const addresses = { urls, names: new Map(), guessed: false, folder: null, parliament: null }
   return await examine(addresses, accessWith(secretFile, tls), countdown(CHECK_MS))
 }

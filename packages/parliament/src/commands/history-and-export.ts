@@ -6,12 +6,12 @@ import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
 import { counted, countedPlaceOf, ParliamentError, quoted, sizeText } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { flag, type Settings, type Values, value } from '../input/settings.js'
+import { decreeOrCursor, keyArgument, utf8Argument, wholeNumber } from '../input/value-parsers.js'
 import { advice } from '../output/advice.js'
 import { EXIT, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { Progress, withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Settings, type Values, value } from '../settings/settings.js'
-import { decreeOrCursor, keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const historySettings = {
   prefix: { ...flag('show all keys that begin with <key>'), isFlagOnly: true },

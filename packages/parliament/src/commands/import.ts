@@ -5,12 +5,12 @@ import { command } from '../define-command.js'
 import { putAbsent } from '../importing/put-absent.js'
 import { FORMATS, type Format, isPipe, readEntries } from '../importing/read-entries.js'
 import { isFolder, isSetting, sync } from '../importing/sync.js'
+import { flag, readOrRefuse, type Settings, type Values, value } from '../input/settings.js'
+import { oneOf, path, slipIn, utf8Argument, wholeNumber } from '../input/value-parsers.js'
 import { advice } from '../output/advice.js'
 import { EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { withUndoLine } from '../output/undo-line.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, readOrRefuse, type Settings, type Values, value } from '../settings/settings.js'
-import { oneOf, path, slipIn, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 // `prefix` and `format` are flag-only, since in a config file they are meant for `watch` and `ledger`.
 const settings = {

@@ -1,12 +1,13 @@
 import { isKeptOutOfGit } from '@paxon/ledger'
 import { commandLine } from '@paxon/wire'
+import { serveLines } from '../charter/how-to-start.js'
 import { manifestThatPacks } from '../charter/packing.js'
 import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
-import { serveLines } from '../output/how-to-start.js'
+import { secretFrom } from '../input/secret-file.js'
 import { EXIT, print, warn } from '../output/print-and-exit-codes.js'
 import { charterPath, compose } from '../settings/charter.js'
-import { secretFile, secretFrom } from '../settings/shared-flags.js'
+import { secretFile } from '../settings/shared-flags.js'
 
 const CHARTER = 'charter'
 

@@ -2,12 +2,12 @@ import { type Citizen, type Entry, HELD_VIEW } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { keyArgument, utf8Argument, wholeNumber } from '../input/value-parsers.js'
 import { advice } from '../output/advice.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Settings, value } from '../settings/settings.js'
 import { prefixAnyway } from '../settings/shared-flags.js'
-import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   ...citizenSettings,

@@ -1,18 +1,19 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
+import { howToStart, warnOfOtherRoll } from '../charter/how-to-start.js'
 import { command } from '../define-command.js'
-import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
+import { secretFrom } from '../input/secret-file.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { path } from '../input/value-parsers.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { lawFrom } from '../settings/law-module.js'
 import { newParliament, newParliamentOptions } from '../settings/new-parliament.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { secretFile, secretFrom } from '../settings/shared-flags.js'
+import { secretFile } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
-import { path } from '../settings/value-parsers.js'
 
 const settings = {
   ...newParliament,

@@ -1,13 +1,13 @@
 import { readCharter } from '../charter/charter.js'
 import { command } from '../define-command.js'
+import { orNull, type Values } from '../input/settings.js'
+import { hostPort } from '../input/value-parsers.js'
 import { placeOf } from '../serving/place.js'
 import { DATA, prepareServing } from '../serving/serve.js'
 import { certificateLifetime, charterDir, requiredCharter } from '../settings/charter.js'
 import { optionsOf, priestSettings } from '../settings/priest-settings.js'
 import { at } from '../settings/priests.js'
-import { orNull, type Values } from '../settings/settings.js'
 import { tlsName } from '../settings/tls.js'
-import { hostPort } from '../settings/value-parsers.js'
 import { printConfig, runPriest } from './priest.js'
 
 const { name: _name, advertise: _advertise, insecure: _insecure, ...rows } = priestSettings

@@ -11,9 +11,9 @@ import {
   Tally,
 } from '@paxon/simulator'
 import { command } from '../define-command.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { wholeNumber } from '../input/value-parsers.js'
 import { print } from '../output/print-and-exit-codes.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { wholeNumber } from '../settings/value-parsers.js'
 import { helperFlags } from '../signals.js'
 
 const settings = {

@@ -1,8 +1,19 @@
 import type { Name } from '@paxon/synod'
 import { holdTexts, ParliamentError, secretTexts, standingOf } from '@paxon/wire'
 import { command } from '../define-command.js'
-import { lawTexts } from '../output/law-lines.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { duration, name } from '../input/value-parsers.js'
 import { EXIT, print, printText, takesEscapeCodes, wantsColours } from '../output/print-and-exit-codes.js'
+import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
+import { followSecret } from '../reloading/client-secret.js'
+import { timesOf } from '../scaled-timeouts.js'
+import { charter, founderNames } from '../settings/charter.js'
+import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
+import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
+import { tlsCa } from '../settings/tls.js'
+import { parliamentUrl } from '../settings/url.js'
+import { accessWith, askStatus, type StatusLine, surveyPriests } from '../survey/ask-all-priests.js'
+import { lawTexts } from '../survey/law-lines.js'
 import {
   changeText,
   disputeText,
@@ -13,18 +24,7 @@ import {
   releaseText,
   rightsText,
   statusTable,
-} from '../output/status-table.js'
-import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
-import { followSecret } from '../reloading/client-secret.js'
-import { timesOf } from '../scaled-timeouts.js'
-import { charter, founderNames } from '../settings/charter.js'
-import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
-import { tlsCa } from '../settings/tls.js'
-import { parliamentUrl } from '../settings/url.js'
-import { duration, name } from '../settings/value-parsers.js'
-import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
+} from '../survey/status-table.js'
 
 const WATCH_MS = 1_000
 /**

@@ -2,11 +2,11 @@ import { ISLAND_NAMES } from '@paxon/god'
 import { jsonLine } from '@paxon/law'
 import { type DemoEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { command } from '../define-command.js'
+import { flag, type Settings, value } from '../input/settings.js'
+import { probability, wholeNumber } from '../input/value-parsers.js'
 import { colouredNames } from '../output/colours.js'
 import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
 import { shortStory, spacedStory } from '../output/story-lines.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { probability, wholeNumber } from '../settings/value-parsers.js'
 
 const BALLOTS_MAX = 1_000
 

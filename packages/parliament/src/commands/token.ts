@@ -1,8 +1,8 @@
 import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { secretFrom } from '../input/secret-file.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { secretFrom } from '../settings/shared-flags.js'
 import { parliamentUrl } from '../settings/url.js'
 import { secretFor, secretSettings } from './url.js'
 

@@ -2,12 +2,12 @@ import { burstBeside, type Citizen, planUndo, type Span, type UndoPlan, type Wat
 import { cleanText, counted, fileText, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
+import { flag, type Settings, type Values, value } from '../input/settings.js'
+import { fileBytes, keyArgument, path, wholeNumber } from '../input/value-parsers.js'
 import { advice } from '../output/advice.js'
 import { printNote } from '../output/print-and-exit-codes.js'
 import { withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Settings, type Values, value } from '../settings/settings.js'
-import { fileBytes, keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
 
 /**
  * The size limit of `--decrees-file`. It is enough to list the decrees of the largest import, even if none of them are

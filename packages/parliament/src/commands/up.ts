@@ -5,6 +5,8 @@ import { commandLine, definedOf, type ErrorCode, isOutage, ParliamentError } fro
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { afterEnding, noteEnding, type Step } from '../ending-note.js'
+import { flag, orNull, type Settings, type Values } from '../input/settings.js'
+import { wholeNumber } from '../input/value-parsers.js'
 import { followEvent, LOG_FILE, POLL_MS } from '../output/log-reader.js'
 import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
@@ -17,8 +19,6 @@ import { godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
 import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.js'
 import { ISLAND, islandDir } from '../settings/priests.js'
-import { flag, orNull, type Settings, type Values } from '../settings/settings.js'
-import { wholeNumber } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
 
 // Take these two out, so that the help of `up` can list them further down.

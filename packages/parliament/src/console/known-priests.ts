@@ -1,12 +1,10 @@
 import type { PriestAnswer } from '@paxon/god'
-import { askEachPriest, learntAddress } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
+import { introductionIn, Survey } from '../survey/survey.js'
 
 /** The minimum pause between two searches for priests, since each search costs every priest a handshake. */
 const SEARCH_PAUSE_MS = 5_000
-
-type Answers = ReadonlyMap<string, PriestAnswer>
 
 /** The priests to which a console relays: those that the user has named, and those that verified priests name. */
 export class KnownPriests {
@@ -32,7 +30,7 @@ export class KnownPriests {
    * @throws ParliamentError if none answers and the secret or TLS failed, or the addresses were only guessed
    */
   async find(): Promise<void> {
-    const answers = [...(await this.search()).values()]
+    const answers = await this.search()
     if (answers.some(({ welcome }) => welcome !== null)) return
     for (const { secretError, isUnsure, handshakeError } of answers) {
       if (secretError !== null && !isUnsure) throw new ParliamentError('WRONG_SECRET', secretError)
@@ -45,37 +43,38 @@ export class KnownPriests {
     if (performance.now() >= this.searchAt) void this.search()
   }
 
-  private async search(): Promise<Answers> {
+  private async search(): Promise<PriestAnswer[]> {
     this.searchAt = Number.POSITIVE_INFINITY
-    const leadsTo = (answer: PriestAnswer) => this.namedIn(answer).map(([, url]) => url)
-    const answers = await askEachPriest([...this.given.urls, ...this.urls.values()], this.ask, leadsTo)
-    this.learn(new Map([...answers].sort(([a], [b]) => a.localeCompare(b))))
+    const usedBefore = [...this.urls].map(([name, url]) => ({ name, url }))
+    const survey = new Survey({ given: this.given.urls, usedBefore, ask: this.ask, introductionIn })
+    // Also ask at the other addresses of a priest that has answered, since the first may be a load balancer's.
+    await survey.ask([...this.given.urls, ...this.urls.values()].sort(), () => survey.addresses().all)
+    const answers = [...survey.answers.values()]
+    this.learn(survey, answers)
     this.searchAt = performance.now() + SEARCH_PAUSE_MS
     return answers
   }
 
-  private namedIn({ welcome }: PriestAnswer): (readonly [name: string, url: string])[] {
-    return Object.entries(welcome?.priests ?? {}).map(([name, url]) => [name, learntAddress(this.given.urls, url)])
-  }
-
-  private learn(answers: Answers): void {
-    const ids = [...answers.values()].flatMap(({ welcome }) => welcome?.parliament ?? [])
+  private learn(survey: Survey<PriestAnswer>, answers: readonly PriestAnswer[]): void {
+    const ids = answers.flatMap(({ welcome }) => welcome?.parliament ?? [])
     const count = (id: string | null) => ids.filter((other) => other === id).length
     if (count(this.parliament) === 0)
       this.parliament = ids.toSorted((a, b) => count(b) - count(a))[0] ?? this.parliament
-    const own = [...answers].filter(([, { welcome }]) => welcome !== null && this.admits(welcome.parliament))
+    const own = answers.filter(({ welcome }) => welcome !== null && this.admits(welcome.parliament))
     if (own.length === 0) return
-    const named = own.flatMap(([, answer]) => this.namedIn(answer))
-    const reached = own.flatMap(([url, { welcome }]) => (welcome === null ? [] : [[welcome.name, url] as const]))
-    const seats = own.flatMap(([, { reply }]) => (reply?.type === 'status' ? (reply.status.seats ?? []) : []))
-    const needed = new Set([...named.map(([name]) => name), ...seats.map(({ name }) => name)])
-    const kept = [...this.urls].filter(([name]) => needed.has(name))
-    const confirmed = named.filter(([name, url]) => answers.get(url)?.welcome?.name === name)
-    // Choose each priest's address; later entries win. The address that a priest advertises (`named`) may be
-    // unreachable from here. One at which it answered (`reached`) may be a load balancer. So the best is an advertised
-    // address at which that priest answered (`confirmed`).
-    const best = new Map([...named, ...kept, ...reached, ...confirmed])
-    this.urls = new Map([...best].sort(([a], [b]) => a.localeCompare(b)))
+    const addresses = survey.addresses(({ parliament }) => this.admits(parliament))
+    const seats = own.flatMap(({ reply }) => (reply?.type === 'status' ? (reply.status.seats ?? []) : []))
+    const names = [...addresses.claims.filter(({ evidence }) => evidence !== 'used before'), ...seats].map(
+      ({ name }) => name,
+    )
+    this.urls = new Map(
+      names.sort().flatMap((name) =>
+        addresses
+          .of(name)
+          .slice(0, 1)
+          .map((url) => [name, url]),
+      ),
+    )
   }
 
   /**

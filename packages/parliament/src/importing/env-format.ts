@@ -1,6 +1,6 @@
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { quoted } from '@paxon/wire'
-import { after, closingAfter } from '../settings/json-input.js'
+import { after, closingAfter } from '../input/json-input.js'
 import type { ImportEntries } from './entries.js'
 
 // Parses .env files. The usual libraries silently skip broken lines, keep the last of duplicate keys, and report no

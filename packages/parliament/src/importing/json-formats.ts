@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { quoted } from '@paxon/wire'
-import { refuseWindowsPath } from '../settings/json-input.js'
+import { refuseWindowsPath } from '../input/json-input.js'
 import type { ImportEntries } from './entries.js'
 import { type Field, type FlatObject, JsonObjects } from './json-objects.js'
 

@@ -1,5 +1,5 @@
 import { quoted } from '@paxon/wire'
-import { after, JSON_DEPTH_MAX, JsonReader } from '../settings/json-input.js'
+import { after, JSON_DEPTH_MAX, JsonReader } from '../input/json-input.js'
 import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes, tooManyKeys } from './entries.js'
 
 export interface Field {

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { fileText, placeIn, quoted, shellWord } from '@paxon/wire'
-import { after } from '../settings/json-input.js'
+import { after } from '../input/json-input.js'
 import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
 import type { ImportEntries } from './entries.js'
 

@@ -1,6 +1,6 @@
 import { quoted } from '@paxon/wire'
 import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, visit } from 'yaml'
-import { JSON_DEPTH_MAX } from '../settings/json-input.js'
+import { JSON_DEPTH_MAX } from '../input/json-input.js'
 import { checkChoice, type Document, namesProfile } from './documents.js'
 import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.js'
 

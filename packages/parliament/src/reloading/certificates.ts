@@ -10,9 +10,13 @@ import {
 import type { Log } from '@paxon/priest'
 import { definedOf, ParliamentError, type ParliamentUrl } from '@paxon/wire'
 import { forCommandLine } from '../output/advice.js'
-import type { Values } from '../settings/settings.js'
-import type { tlsSettings } from '../settings/tls.js'
 import { type Files, Reread } from './reread.js'
+
+/** The values of the flags that concern TLS. */
+interface TlsValues extends Readonly<Record<'tls-cert' | 'tls-key' | 'tls-ca', string | null>> {
+  readonly 'allow-plain': boolean
+  readonly url: ParliamentUrl | null
+}
 
 /** The TLS files that a command was given, if any. */
 export interface TlsFiles {
@@ -28,9 +32,7 @@ const KEY_TRIES = 13
 const KEY_PAUSE_MS = 250
 
 /** @throws ParliamentError USAGE */
-export async function tlsFilesFrom(
-  values: Partial<Values<typeof tlsSettings> & { readonly url: ParliamentUrl | null }>,
-): Promise<TlsFiles> {
+export async function tlsFilesFrom(values: Partial<TlsValues>): Promise<TlsFiles> {
   const { 'tls-cert': cert = null, 'tls-key': key = null, 'tls-ca': ca = null, 'allow-plain': allowPlain } = values
   if ((cert === null) !== (key === null))
     throw new ParliamentError('USAGE', '--tls-cert and --tls-key belong together: give both')

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { SECRET_BYTES_MAX, secretIn } from '../settings/shared-flags.js'
+import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.js'
 import { warningsOnStderr } from './certificates.js'
 import { Reread } from './reread.js'
 

@@ -16,7 +16,7 @@ import {
 import { isLoopback } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.js'
-import { statusIn } from '../commands/ask-all-priests.js'
+import { statusIn } from '../survey/ask-all-priests.js'
 import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.js'
 
 // Replaces a priest's data folder with one that `restore` or `refound` wrote.

@@ -5,11 +5,12 @@ import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, type TlsTrust
 import { badRequest, checkMs, nameValue, ParliamentError, type Problem, roundTripFrom, stretch } from '@paxon/wire'
 import { readCharter } from '../charter/charter.js'
 import type { Founder } from '../charter/hosts.js'
-import { askStatus, statusIn } from '../commands/ask-all-priests.js'
-import { examine } from '../commands/health.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { godEnvironment } from '../settings/god.js'
 import { countdown } from '../settings/shared-flags.js'
+import { askStatus, statusIn } from '../survey/ask-all-priests.js'
+import { examine } from '../survey/examine.js'
+import { introductionIn, Survey } from '../survey/survey.js'
 import { charterError } from './start-checks.js'
 
 /** The options of {@link found}. */
@@ -136,10 +137,16 @@ async function askAll(
     const here = await ask(`wss://127.0.0.1:${founder.port}`)
     return statusIn(here)?.url === url ? [answer, here] : [answer]
   }
-  const first = (await Promise.all(urls.map(askAlsoHere))).flat()
-  if (first.some(({ welcome }) => welcome?.parliament != null)) return first
-  const known = new Set(first.flatMap(({ welcome }) => Object.values(welcome?.priests ?? {})))
-  return [...first, ...(await Promise.all([...known].filter((url) => !urls.includes(url)).map(ask)))]
+  const survey = new Survey({
+    given: urls,
+    ask: askAlsoHere,
+    introductionIn: (answers) => answers.map(introductionIn).find((priest) => priest !== null) ?? null,
+  })
+  const answers = () => [...survey.answers.values()].flat()
+  const unasked = () => (answers().some(({ welcome }) => welcome?.parliament != null) ? [] : survey.addresses().all)
+  await survey.ask(urls)
+  await survey.ask(unasked(), unasked)
+  return answers()
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { PriestAnswer } from '@paxon/god'
 import { NodeDisk, parliamentIn, predecessorsIn, readLedger } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { statusIn } from '../commands/ask-all-priests.js'
+import { statusIn } from '../survey/ask-all-priests.js'
 import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
 
 /**

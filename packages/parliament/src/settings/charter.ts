@@ -1,9 +1,9 @@
 import { relative } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { flag, orNull, type Resolved, type Setting, type Settings, value } from './settings.js'
+import { flag, orNull, type Resolved, type Setting, type Settings, value } from '../input/settings.js'
+import { keyTtl, secretPath } from '../input/value-parsers.js'
 import { mayMix } from './shared-flags.js'
-import { keyTtl, secretPath } from './value-parsers.js'
 
 /** The basic `--charter`, without checks, as for `init`, where the charter does not exist yet. */
 export const charterPath = value<string | null>('the folder that "parliament init" has written', secretPath, {

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { cleanText, nearestName, ParliamentError, quoted } from '@paxon/wire'
 import { undeclared } from '../command-list.js'
-import { BACKSLASHES, inputJson } from './json-input.js'
-import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from './settings.js'
-import { fileBytes, path as pathFrom } from './value-parsers.js'
+import { BACKSLASHES, inputJson } from '../input/json-input.js'
+import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from '../input/settings.js'
+import { fileBytes, path as pathFrom } from '../input/value-parsers.js'
 
 /** A larger file is assumed to be the wrong file. */
 const CONFIG_BYTES_MAX = 65_536

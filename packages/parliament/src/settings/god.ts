@@ -2,14 +2,14 @@ import { hasGod, nodeRandomHex, readIsland } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, thisProgram, WebSocketNetwork } from '@paxon/messenger'
 import { cleanText, commandLine, ParliamentError, RELEASE } from '@paxon/wire'
+import { list, type Resolved, type Settings, value } from '../input/settings.js'
+import { urls } from '../input/value-parsers.js'
 import { runningCommand } from '../running-command.js'
 import { charter } from './charter.js'
 import { islandDir } from './priests.js'
-import { list, type Resolved, type Settings, value } from './settings.js'
 import { countdown, deadline, roundTrip, secretFile } from './shared-flags.js'
 import { tlsCa } from './tls.js'
 import { parliamentUrl } from './url.js'
-import { urls } from './value-parsers.js'
 
 /** Returns the real disk, network, clock and randomness for god and for commands sent to it. */
 export const godEnvironment = () => ({

@@ -3,9 +3,9 @@ import { dirname, resolve } from 'node:path'
 import { cleanCertificates, PEM_BYTES_MAX, withTls } from '@paxon/messenger'
 import { ParliamentError, type ParliamentUrl } from '@paxon/wire'
 import { type Charter, readCharter } from '../charter/charter.js'
-import { RANK, type Resolved, rankOf, type Settings } from './settings.js'
-import { secretFrom } from './shared-flags.js'
-import { fileBytes } from './value-parsers.js'
+import { secretFrom } from '../input/secret-file.js'
+import { RANK, type Resolved, rankOf, type Settings } from '../input/settings.js'
+import { fileBytes } from '../input/value-parsers.js'
 
 // Detects settings that mix two parliaments. A charter or URL gives addresses, a secret and a CA, and other settings
 // may override each of them. We take a flag as deliberate. But a variable or config file may be left over from another

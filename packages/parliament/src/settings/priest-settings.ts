@@ -4,13 +4,13 @@ import { WebSocketNetwork } from '@paxon/messenger'
 import { type BookForm, HOLD_ADVICE, nodeEnvironment, type PriestOptions } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
 import { cleanText } from '@paxon/wire'
+import { flag, list, orNull, type Setting, switchWord, textsFor, type Values, value } from '../input/settings.js'
+import { type HostPort, hostPort, name, path, size, url, urls, wholeNumber } from '../input/value-parsers.js'
 import { logFormat, logLevel } from '../output/logger.js'
 import { lawFrom } from './law-module.js'
 import { islandDir } from './priests.js'
-import { flag, list, orNull, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
 import { acceptSecrets, insecure, originFrom, rightsFile, roundTrip, secretFile } from './shared-flags.js'
 import { tlsSettings } from './tls.js'
-import { type HostPort, hostPort, name, path, size, url, urls, wholeNumber } from './value-parsers.js'
 
 type Options = Partial<PriestOptions>
 

@@ -1,5 +1,5 @@
-import { flag, list, type Reader, type Setting, value } from './settings.js'
-import { secretPath } from './value-parsers.js'
+import { flag, list, type Reader, type Setting, value } from '../input/settings.js'
+import { secretPath } from '../input/value-parsers.js'
 
 /**
  * Detects that the user gave the content of a PEM file (plain, or in base64 as Kubernetes shows it) instead of its

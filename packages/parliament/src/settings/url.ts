@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError, type ParliamentUrl, readUrl } from '@paxon/wire'
-import { rankOf, type Setting, value } from './settings.js'
+import { rankOf, type Setting, value } from '../input/settings.js'
+import { urls } from '../input/value-parsers.js'
 import { mayMix } from './shared-flags.js'
-import { urls } from './value-parsers.js'
 
 function urlFrom(text: string): ParliamentUrl {
   let read: ParliamentUrl

@@ -1,6 +1,6 @@
 import { cleanText, nearestName, showInvisible } from '@paxon/wire'
 import { undeclared } from '../command-list.js'
-import type { Settings, Sources } from './settings.js'
+import type { Settings, Sources } from '../input/settings.js'
 
 // Finds variables of the environment that look like settings, and that no command reads.
 

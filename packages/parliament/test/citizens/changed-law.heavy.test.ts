@@ -6,7 +6,7 @@ import { Gift, NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js
 import { Bank } from '../../../../testing/law/bank.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
-import { lawTexts } from '../../src/output/law-lines.js'
+import { lawTexts } from '../../src/survey/law-lines.js'
 
 /** The rules of docs/internals/LAWS.md. */
 

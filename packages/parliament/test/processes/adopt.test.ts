@@ -5,11 +5,11 @@ import { restore } from '@paxon/god'
 import { NodeDisk, predecessorsIn } from '@paxon/ledger'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { backupOf } from '../../../../testing/god/backups.js'
-import { accessWith } from '../../src/commands/ask-all-priests.js'
 import { run } from '../../src/index.js'
 import { tlsFilesFrom } from '../../src/reloading/certificates.js'
 import { adoptFolder } from '../../src/serving/adopt.js'
 import { found } from '../../src/serving/found.js'
+import { accessWith } from '../../src/survey/ask-all-priests.js'
 import { machines, stopAll } from './machines.js'
 
 /** `adopt`, and the backups around a restore, over real sockets and disks. Commands and priests run in this process. */

@@ -7,7 +7,7 @@ import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { runShort } from '../../../../testing/processes/command-server.js'
-import type { CharterReport } from '../../src/charter/checking/report.js'
+import type { CharterReport } from '../../src/charter-check/report.js'
 import { copyCharter, recipes, runLines } from './charter-steps.js'
 
 // Three seats and a learner change their secret and their CA under load, by the lines that `charter` prints.

@@ -8,7 +8,7 @@ import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { runShort } from '../../../../testing/processes/command-server.js'
 import type { Json } from '../../../../testing/processes/process.js'
-import type { CharterReport } from '../../src/charter/checking/report.js'
+import type { CharterReport } from '../../src/charter-check/report.js'
 import { copyCharter, recipes, runLines } from './charter-steps.js'
 
 /**

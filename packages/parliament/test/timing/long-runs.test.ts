@@ -19,12 +19,12 @@ import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-cli
 import { frameOf } from '../../../../testing/wire/hostile-frames.js'
 import { priest } from '../../src/commands/priest.js'
 import { entriesIn, readEntries } from '../../src/importing/read-entries.js'
+import { secretFrom } from '../../src/input/secret-file.js'
+import { resolveSettings } from '../../src/input/settings.js'
 import { keptLines } from '../../src/output/log-reader.js'
 import { prettyLines } from '../../src/output/logger.js'
 import { readSecrets } from '../../src/reloading/secrets.js'
 import { readConfig } from '../../src/settings/config-file.js'
-import { resolveSettings } from '../../src/settings/settings.js'
-import { secretFrom } from '../../src/settings/shared-flags.js'
 
 // Each door and each reader of files gets long runs of one or two characters. On these, a pattern or a loop that starts
 // anew at each character takes seconds, in which a priest answers nobody.

@@ -1,6 +1,7 @@
-import { askEachPriest, isShutOut, type PriestAnswer, withTls } from '@paxon/messenger'
+import { isShutOut, type PriestAnswer, withTls } from '@paxon/messenger'
 import { decodeClients, type LoadedCharter, neededNames, type RollState, rollOf, type Told } from '@paxon/wire'
-import { statusIn } from '../../commands/ask-all-priests.js'
+import { statusIn } from '../survey/ask-all-priests.js'
+import { type Introduction, namedIn, Survey } from '../survey/survey.js'
 import type { LocalCharter } from './local-charter.js'
 
 // Discovers the priests that must have the charter, without connecting to those that were removed from the roll.
@@ -35,17 +36,26 @@ export type Ask = (url: string, secret: string) => Promise<PriestAnswer>
  * tried one by one, until an answer tells us who was removed
  */
 export async function findPriests(local: LocalCharter, given: readonly string[], ask: Ask): Promise<Found> {
-  const visits = new Map<string, Visit>()
-  const visit = async (url: string) => {
-    if (!visits.has(url)) visits.set(url, await visitAt(url, local, ask))
-  }
-  const known = () => knownFrom([...visits.values()], local, given)
+  const survey = new Survey({ given, inFiles: local.founders, ask: (url) => visitAt(url, local, ask), introductionIn })
+  const known = () => knownFrom(survey, local, given)
   for (const url of given) {
-    if (!known().isShunned(url)) await visit(url)
+    if (!known().isShunned(url)) await survey.ask([url])
     if (known().isCurrent) break
   }
-  await askEachPriest(known().unasked, visit, () => known().unasked)
+  await survey.ask(known().unasked, () => known().unasked)
   return known()
+}
+
+/** The addresses at which priests dial each other come before those for clients. A charter always has TLS. */
+function introductionIn({ status, loaded, answers }: Visit): Introduction | null {
+  if (status === null) return null
+  const peers = (loaded?.peers ?? []).flatMap(({ url, ...peer }) => (url === null ? [] : { ...peer, url }))
+  const named = [...peers, ...namedIn(answers.find(statusIn)?.welcome?.priests ?? {})]
+  return {
+    name: status.name,
+    parliament: status.parliament,
+    named: named.map((one) => ({ ...one, url: withTls(one.url) })),
+  }
 }
 
 async function visitAt(url: string, { secret, otherSecrets }: LocalCharter, ask: Ask): Promise<Visit> {
@@ -60,22 +70,20 @@ async function visitAt(url: string, { secret, otherSecrets }: LocalCharter, ask:
 
 const isShutOutAt = (visit: Visit | undefined): boolean => visit?.answers.some(isShutOut) === true
 
-function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: readonly string[]) {
+function knownFrom(survey: Survey<Visit>, { founders }: LocalCharter, given: readonly string[]) {
+  const visits = [...survey.answers.values()]
   const roll = rollOf(visits.flatMap(({ status }) => status ?? []))
   const needed = new Set<string>(roll === null ? founders.map(({ name }) => name) : neededNames(roll))
   const removed: string[] = (roll?.former ?? []).map(({ name }) => name).filter((name) => !needed.has(name))
   const heard = visits.filter(({ status }) => status !== null && !removed.includes(status.name))
   const peers = heard.flatMap(({ loaded }) => loaded?.peers ?? [])
-  // Priests may report different addresses for one peer. Prefer the address from a priest that is connected to the
-  // peer, since the peer itself announced it. Those go last, as later entries win in a Map.
-  const withUrls = [...peers, ...peers.filter(({ isConnected }) => isConnected)]
-  const addresses = new Map(withUrls.flatMap(({ name, url }) => (url === null ? [] : [[name, withTls(url)] as const])))
-  const forClients = heard.flatMap(({ answers }) => Object.entries(answers.find(statusIn)?.welcome?.priests ?? {}))
-  const unshared = forClients.filter(([name, url]) =>
-    forClients.every((other) => other[1] !== url || other[0] === name),
+  const places = survey.addresses(({ name }) => !removed.includes(name))
+  const urlsOf = (name: string) => places.ownOf(name)
+  const dialled = (name: string) =>
+    urlsOf(name).find((url) => peers.some((one) => one.name === name && withTls(one.url ?? '') === url))
+  const addresses = new Map(
+    peers.flatMap(({ name }) => [dialled(name) ?? []].flat().map((url) => [name, url] as const)),
   )
-  const places = [...addresses, ...founders.map(({ name, url }) => [name, url] as const), ...unshared]
-  const urlsOf = (name: string) => places.flatMap(([each, url]) => (each === name ? withTls(url) : []))
 
   const connected = peers.flatMap(({ name, isConnected }) => (isConnected ? name : []))
   const answering: string[] = heard.flatMap(({ status }) => status?.name ?? [])

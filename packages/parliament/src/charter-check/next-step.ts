@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { type LoadedCharter, shellWord } from '@paxon/wire'
-import { NEW_SECRET, OLD_SECRET } from '../charter.js'
+import { NEW_SECRET, OLD_SECRET } from '../charter/charter.js'
 import { usesCaKey } from './differences.js'
 import type { Authority, LocalCharter } from './local-charter.js'
 

@@ -1,6 +1,6 @@
 import { type PriestAnswer, slowLookupText } from '@paxon/messenger'
 import { type CharterFile, counted, type LoadedCharter } from '@paxon/wire'
-import { statusIn } from '../../commands/ask-all-priests.js'
+import { statusIn } from '../survey/ask-all-priests.js'
 import type { Found, Visit } from './find-priests.js'
 import type { LocalCharter } from './local-charter.js'
 

@@ -13,9 +13,9 @@ import {
   sizeText,
   standingOf,
 } from '@paxon/wire'
-import type { StatusLine } from '../commands/ask-all-priests.js'
-import { advice } from './advice.js'
-import { coloured, type Style } from './colours.js'
+import { advice } from '../output/advice.js'
+import { coloured, type Style } from '../output/colours.js'
+import type { StatusLine } from './ask-all-priests.js'
 
 const HEADS = [
   '',

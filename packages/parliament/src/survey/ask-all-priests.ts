@@ -1,13 +1,5 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
-import {
-  askEachPriest,
-  isShutOut,
-  learntAddress,
-  slowLookupText,
-  systemClock,
-  TlsNetwork,
-  type TlsOptions,
-} from '@paxon/messenger'
+import { isShutOut, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
 import {
   type ClientsQuestion,
   type ClientWords,
@@ -15,12 +7,13 @@ import {
   type ParliamentUrl,
   type PriestStatus,
 } from '@paxon/wire'
+import { secretFrom } from '../input/secret-file.js'
 import { warningsOnStderr } from '../reloading/certificates.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
-import { secretFrom } from '../settings/shared-flags.js'
+import { type Addresses, type Identity, mayBeSame, namedIn, Survey } from './survey.js'
 
-// Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
+// Asks each priest of a parliament for its status.
 
 /**
  * One line of `parliament status`. For a priest that reported no status, only the address and perhaps the name are
@@ -45,50 +38,41 @@ export type StatusLine =
       readonly [K in Exclude<keyof PriestStatus | 'parliament', 'name' | 'url' | 'present'>]: null
     })
 
-/** Identifies a priest; the same name may occur in several parliaments. Null means unknown. */
-interface Identity {
-  readonly parliament: string | null
-  readonly name: string | null
-}
-
 /**
  * Queries the priests at `addresses` and all priests that they know of, each address once.
  * @param ask returns 'absent' for a priest that was made absent, 'silent' if the time for an answer has run out, and
  * null if no priest is at the address
  */
-export async function survey(
+export async function statusLines(
   addresses: PriestAddresses,
   ask: (url: string) => Promise<StatusAnswer | 'absent' | 'silent' | null>,
 ): Promise<StatusLine[]> {
-  const reached = new Map<string, StatusLine>()
-  /** Who should be at an address, as `island.json` or another priest says. */
-  const expected = new Map<string, Identity>(
-    [...addresses.names].map(([url, name]) => [url, { parliament: null, name }]),
-  )
-  const answers = await askEachPriest(addresses.urls, ask, (answer) => {
-    if (answer === null || typeof answer === 'string') return []
-    const { status, parliament, priests } = answer
-    // A priest may answer at several addresses. It reports the same URL at each of them.
-    reached.set(`${parliament} ${status.name} ${status.url}`, { ...status, absent: !status.present, parliament })
-    const isReached = (name: string) =>
-      [...reached.values()].some((line) => line.name === name && line.parliament === parliament)
-    const others = Object.entries(priests)
-      .filter(([name]) => !isReached(name))
-      .map(([name, named]) => [name, learntAddress(addresses.urls, named)] as const)
-    for (const [name, otherUrl] of others) expected.set(otherUrl, { parliament, name })
-    return others.map(([, otherUrl]) => otherUrl)
+  const survey = new Survey({
+    given: addresses.urls,
+    inFiles: [...addresses.names].map(([url, name]) => ({ name, url })),
+    ask,
+    introductionIn: (answer) =>
+      isStatus(answer)
+        ? { name: answer.status.name, parliament: answer.parliament, named: namedIn(answer.priests) }
+        : null,
   })
+  await survey.ask(addresses.urls, () => survey.addresses().ofMissing)
+  const [answers, expected] = [survey.answers, survey.addresses()]
+  // A priest may answer at several addresses. It reports the same URL at each of them.
+  const reached = new Map<string, StatusLine>()
+  for (const { status, parliament } of [...answers.values()].filter(isStatus))
+    reached.set(`${parliament} ${status.name} ${status.url}`, { ...status, absent: !status.present, parliament })
   const known: Identity[] = [...reached.values()]
   // A priest with several addresses is shown at the first of these that is its own. So begin with those where it may
   // really listen, and among equals with those that the user has given.
   const rankOf = (url: string) =>
     2 * ['absent', 'silent', null].indexOf(answers.get(url) as string | null) + (addresses.urls.includes(url) ? 0 : 1)
-  const failed = [...answers].flatMap(([url, answer]) => (answer === null || typeof answer === 'string' ? url : []))
+  const failed = [...answers].flatMap(([url, answer]) => (isStatus(answer) ? [] : url))
   const missing = failed
     .toSorted((a, b) => rankOf(a) - rankOf(b))
     .flatMap((url) => {
       const absent = answers.get(url) === 'absent'
-      const identity = expected.get(url) ?? { parliament: null, name: nameInUrl(url, expected) }
+      const identity = expected.at(url) ?? { parliament: null, name: nameInUrl(url, expected) }
       // Do not report a priest as missing if it answered at another address, or if the address was only a guess.
       if (identity.name === null ? addresses.guessed && !absent : known.some((other) => mayBeSame(other, identity)))
         return []
@@ -99,18 +83,16 @@ export async function survey(
   return [...reached.values(), ...missing].sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
 
-const mayBeSame = (one: Identity, other: Identity): boolean =>
-  one.name !== null &&
-  one.name === other.name &&
-  (one.parliament === other.parliament || one.parliament === null || other.parliament === null)
+const isStatus = (answer: StatusAnswer | string | null): answer is StatusAnswer =>
+  answer !== null && typeof answer !== 'string'
 
 /**
  * Guesses a priest's name from the URL's host. In a container network the two are often equal, although outside clients
  * use another address.
  */
-function nameInUrl(url: string, expected: ReadonlyMap<string, Identity>): string | null {
+function nameInUrl(url: string, expected: Addresses): string | null {
   const { hostname } = new URL(url)
-  return [...expected.values()].find(({ name }) => name === hostname)?.name ?? null
+  return expected.of(hostname).length > 0 ? hostname : null
 }
 
 export const untoldLine = (url: string, name: string | null, absent = false): StatusLine => ({
@@ -212,7 +194,7 @@ export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
   reply?.type === 'status' ? reply.status : null
 
 /**
- * Runs a {@link survey} for a command, and adds to each silent priest's line the reason, if known.
+ * Runs {@link statusLines} for a command, and adds to each silent priest's line the reason, if known.
  * @param ask receives the parliament id from the user's data folder, to pass on to {@link askStatus}
  * @throws ParliamentError WRONG_SECRET if none answers and one rejected the secret; UNREACHABLE if none answers at
  * guessed addresses
@@ -227,7 +209,7 @@ export async function surveyPriests(
   // parliament and found a new one.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
-  const lines = await survey(addresses, async (url) => {
+  const lines = await statusLines(addresses, async (url) => {
     const answer = await ask(url, parliament)
     slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer

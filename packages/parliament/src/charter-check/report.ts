@@ -1,6 +1,6 @@
 import { type CharterUse, changeOf, clientLabel, neededNames, programOf } from '@paxon/wire'
-import { statusIn } from '../../commands/ask-all-priests.js'
-import { advice } from '../../output/advice.js'
+import { advice } from '../output/advice.js'
+import { statusIn } from '../survey/ask-all-priests.js'
 import { type Compared, compareAll, loadedIn, usesCaKey } from './differences.js'
 import type { Found } from './find-priests.js'
 import { type LocalCharter, strayKey } from './local-charter.js'

@@ -2,9 +2,9 @@ import { statSync } from 'node:fs'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
 import { commandLine, shellWord } from '@paxon/wire'
-import type { Charter } from '../charter/charter.js'
-import { hostText } from '../charter/hosts.js'
-import { warn } from './print-and-exit-codes.js'
+import { warn } from '../output/print-and-exit-codes.js'
+import type { Charter } from './charter.js'
+import { hostText } from './hosts.js'
 
 export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>) =>
   founders.map((each) => `  ${commandLine('serve', [], { charter: dir, host: hostText(each, founders) })}`)
