@@ -118,11 +118,11 @@ export class Addresses {
     return [...new Set(this.claims.flatMap((claim) => (claim.name === name ? claim.url : [])))]
   }
 
-  /** Like {@link of}, without those that priests name for several, such as a load balancer's. */
+  /** Like {@link of}, without an address that is merely named, and for several priests, as a load balancer's is. */
   ownOf(name: string): string[] {
-    const isShared = (url: string) =>
-      new Set(this.claims.flatMap((one) => (one.url === url && one.evidence === 'named' ? one.name : []))).size > 1
-    return this.of(name).filter((url) => !isShared(url))
+    const named = this.claims.filter(({ evidence }) => evidence === 'named')
+    const shared = named.filter((one) => named.some((other) => other.url === one.url && other.name !== one.name))
+    return new Addresses(this.claims.filter((claim) => !shared.includes(claim))).of(name)
   }
 
   /** Returns who is most likely at an address. */
