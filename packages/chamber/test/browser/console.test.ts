@@ -491,7 +491,7 @@ inWholeBrowser(
       const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
       await cluster.json('backup', '--to', backup)
       await page.goto(`${link}&view=keys`)
-      const { parliament } = await cluster.json('restore', backup, '--dir', restored)
+      const { parliament } = await cluster.json('restore', backup, '--dir', restored, '--keep-secrets')
       for (const name of cluster.names) await cluster.stopPriest(name)
       for (const name of cluster.names) {
         rmSync(cluster.folderOf(name), { recursive: true })

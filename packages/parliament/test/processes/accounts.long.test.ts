@@ -93,8 +93,8 @@ test('the life of an account with a released client leaves its secrets in no fil
   await cluster.json('backup', '--to', backup)
   expect(await account('remove', 'billing')).toMatchObject({ code: 0, stderr: '' })
   expect(await fresh('get', 'billing/a', SOON)).toEqual(FAILED)
-  const restored = await parliament('restore', backup, '--dir', join(cluster.folder, 'restored'))
-  expect(restored.stdout).toContain('accounts as they were then: billing')
+  const restored = await parliament('restore', backup, '--dir', join(cluster.folder, 'restored'), '--new-secrets')
+  expect(restored.stdout).toContain('with the rights that they had then: billing')
 
   await cluster.stop()
   const secrets = [first, second].map(secretIn)
