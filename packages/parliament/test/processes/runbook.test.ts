@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
@@ -12,6 +12,8 @@ import { type StartOptions, Terminal } from './terminal.js'
 
 const sections = stepsBySection('RUNBOOK')
 const SETUP = 'Before you start'
+/** This section replaces the parliament, and so is followed last. */
+const REVERT = 'Snapshots of machines'
 
 const terminal = new Terminal()
 const [ALPHA, BETA, GAMMA] = [0, 1, 2]
@@ -51,6 +53,13 @@ async function service(path: string, work: string): Promise<Process> {
   return startService(terminal, path, url, work)
 }
 
+const copy = (from: string, to: string) => cpSync(terminal.path(from), terminal.path(to), { recursive: true })
+
+function putBack(from: string, to: string): void {
+  rmSync(terminal.path(to), { recursive: true })
+  copy(from, to)
+}
+
 const withOurHosts = (text: string) =>
   text.replace(/([abc])\.example\.org:4701/g, (_, letter) => `${hosts['abc'.indexOf(letter)]}`)
 
@@ -84,6 +93,45 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     await start(GAMMA).line('has its vote back')
     await untilHealthy()
     await next()
+  },
+  async 'A ledger is in doubt'(next) {
+    await parliament('put', 'order', 'paid')
+    await parliament('put', 'order', 'shipped')
+    await untilHealthy()
+    await kill(GAMMA)
+    copy('data/gamma', 'old-gamma')
+    await bringBack(GAMMA)
+    await kill(GAMMA)
+    putBack('old-gamma', 'data/gamma')
+    await start(GAMMA).line('has its vote back')
+    const pages = terminal.path('data/gamma/ledger')
+    const doubted = readdirSync(pages).find((name) => name.startsWith('doubted-'))
+    renameSync(`${pages}/${doubted}`, `${pages}/doubted-7`)
+    await next()
+    rmSync(`${pages}/doubted-7`, { recursive: true })
+    await next()
+    await next()
+  },
+  async [REVERT](next) {
+    const machines = ['alpha', 'beta', 'gamma'].map((name, priest) => ({
+      name,
+      priest,
+      dir: priest === GAMMA ? 'data' : `machine-${priest}`,
+    }))
+    await kill(ALPHA, BETA, GAMMA)
+    for (const { name, dir } of machines) copy(`${dir}/${name}`, `saved/${name}`)
+    await bringBack(ALPHA, BETA, GAMMA)
+    const [lost] = await parliament('put', 'colour', 'red')
+    await kill(ALPHA, BETA, GAMMA)
+    for (const { name, dir } of machines) putBack(`saved/${name}`, `${dir}/${name}`)
+    await next()
+    for (const { name, priest, dir } of machines) {
+      copy('restored', `restored-${name}`)
+      await parliament('adopt', `restored-${name}`, '--host', `${hosts[priest]}`, '--dir', dir)
+    }
+    await bringBack(ALPHA, BETA, GAMMA)
+    const [later] = await parliament('put', 'shape', 'round')
+    expect(later?.decree).toBeGreaterThan(Number(lost?.decree))
   },
   async 'A full disk'(next) {
     await failGammasDisk()
@@ -161,7 +209,9 @@ test('status fits 80 columns in a pipe too, and --wide has the other columns', a
   expect(await status('--wide')).toMatch(/^ +url .* level .* pid +history since\n/)
 })
 
-test.each(Object.entries(TROUBLES))('%s', async (title, follow) => {
+const inOrder = Object.entries(TROUBLES).sort(([a], [b]) => Number(a === REVERT) - Number(b === REVERT))
+
+test.each(inOrder)('%s', async (title, follow) => {
   const steps = [...(sections.get(title) ?? [])]
   const setup = sections.get(SETUP)?.map(({ line }) => line) ?? []
   await follow(async ({ code = 0, token } = {}) => {
