@@ -541,7 +541,11 @@ export const PAST_FAULTS = [
     name: 'ready-after-refused-gap',
     fix: '19253761',
     harm: 'wrong answer',
-    edit: ['packages/citizen/src/lasting/gap.ts', 'if (cursor === undefined ||', 'if (now !== stored || !cursor ||'],
+    edit: [
+      'packages/citizen/src/lasting/gap.ts',
+      'if (decree === null) return true',
+      'if (decree === null) return false',
+    ],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'is ready only if that closes the gap'],
   },
   // A consumer became ready at a gap, because an outage made its check fail.
@@ -549,7 +553,7 @@ export const PAST_FAULTS = [
     name: 'ready-after-failed-check',
     fix: 'bb837661',
     harm: 'wrong answer',
-    edit: ['packages/citizen/src/lasting/gap.ts', 'retrying(parts, limits, () => hasGap(', '(hasGap('],
+    edit: ['packages/citizen/src/lasting/gap.ts', '?? value, limits)', '?? value, limits).catch(() => false)'],
     test: ['packages/citizen/test/watches/watch-history.heavy.test.ts', 'a consumer at a gap is not ready'],
   },
   // A consumer became ready at a gap, because it trusted the status of a priest that lagged.

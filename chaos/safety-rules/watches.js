@@ -87,16 +87,21 @@ export const WATCHES = [
     test: ['packages/citizen/test/watches/wrong-events.heavy.test.ts', 'rejects each call without onGap'],
   },
   {
+    name: 'unheard-correction',
+    edit: ['packages/citizen/src/lasting/gap.ts', '() => correct(parts, job, order)', '() => {}'],
+    test: ['packages/citizen/test/watches/wrong-events.heavy.test.ts', 'if the correction comes'],
+  },
+  {
     name: 'cursor-lost-in-restore',
-    edit: ['packages/citizen/src/lasting/gap.ts', 'value !== null && (place', 'value === null || (place'],
+    edit: ['packages/citizen/src/lasting/gap.ts', 'value !== null && placeOf(', 'value === null || placeOf('],
     test: ['packages/citizen/test/lasting/consume-restored.heavy.test.ts', 'which rebuilds its results'],
   },
   {
     name: 'later-duty-cleared',
     edit: [
       'packages/citizen/src/lasting/consumer.ts',
-      'await transaction.commit()\n      this.#note(cursor,',
-      'await this.#move({ cursor, count: 0 })\n      this.#note(cursor,',
+      'await work?.()',
+      'if (work) return await work().then(() => this.#move(progress))',
     ],
     test: ['packages/citizen/test/lasting/consume-batches.heavy.test.ts', 'stored during onGap outlasts that run'],
   },

@@ -15,7 +15,7 @@ import { topicFrom } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import { Consumer, progressOf } from './consumer.js'
 import { claimInCitizen, claimInParliament } from './consumer-name.js'
-import { storeDuty, untilNoGap } from './gap.js'
+import { hearCorrections, storeDuty, untilNoGap } from './gap.js'
 import { type Handle, isWithin, Job, type OnGap, type Order } from './job.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-loop.js'
@@ -163,14 +163,16 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
     const stopListening = parts.search.lastSeen.onForgotten(() => storeDuty(parts, job, order, 'switch'))
     whenAborted(signal, stopListening)
     await Promise.race([checked.promise, claim])
-    const term = (lock: OwnLock) =>
-      retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
+    const term = (lock: OwnLock) => {
+      if (job.lock === null) hearCorrections(parts, job, order, signal).catch(() => {})
+      job.lock = lock
+      return retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
         new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
       )
+    }
     const tell = () => signal.aborted || onReady()
     // Become ready even if the gap check fails for good; the consumer reports its own errors.
-    if (stored && order.onGap === undefined)
-      void untilNoGap(parts, order, stored, { signal, deadlineMs }).then(tell, tell)
+    if (stored && order.onGap === undefined) void untilNoGap(parts, order, { signal, deadlineMs }).then(tell, tell)
     else tell()
     if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')
   } catch (error) {

@@ -25,8 +25,8 @@ import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from '
 import type { Load } from './batch-size.js'
 import { CursorTransaction, type Term } from './cursor-transaction.js'
 import { type Verdict, verdictOn } from './failed-batch.js'
-import { gapError, storeDuty, watchAfter } from './gap.js'
-import type { Job } from './job.js'
+import { correct, gapError, watchAfter } from './gap.js'
+import type { Job, Tries } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
 /**
@@ -65,8 +65,6 @@ export class Consumer {
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number; readonly contender: Contender } | null = null
-  /** Set once a priest has said that its events may have been wrong, which ends this attempt. */
-  #isCorrected = false
 
   constructor(job: Job, term: Term) {
     this.#job = job
@@ -76,12 +74,10 @@ export class Consumer {
   async run(): Promise<void> {
     const { parts, order, limits } = this.#term
     const { cursor: after, count } = await this.#begin()
-    const onCorrection = () => {
-      this.#isCorrected = true
-      backlog.close()
-      storeDuty(parts, this.#job, order, 'correction')
-    }
-    const backlog = new Backlog(watchAfter(parts, order, after, limits, onCorrection), count)
+    const backlog = new Backlog(
+      watchAfter(parts, order, after, limits, () => correct(parts, this.#job, order)),
+      count,
+    )
     try {
       let pieces: (readonly Entry[])[] = []
       for (let event = await backlog.first(); event !== null && !limits.signal.aborted; event = await backlog.first()) {
@@ -99,7 +95,6 @@ export class Consumer {
     } finally {
       backlog.close()
     }
-    if (this.#isCorrected) throw correctedError(order.name)
   }
 
   /** Reads the cursor, after any duty to rebuild is stored. If it was deleted, continues at the decree of the read. */
@@ -126,25 +121,20 @@ export class Consumer {
     this.#job.workBegins()
     try {
       if (this.#stored.text !== duty) await this.#move({ cursor: duty, count: 0 })
-      // Read the cursor's version before `onGap` runs, so that the commit cannot clear a duty that is stored meanwhile.
-      const transaction = new CursorTransaction(this.#term, cursor)
-      await transaction.begin(duty)
-      if (this.#isCorrected) return
-      await allOf(await order.onGap?.({ decree, entries }, lock))
-      if (this.#isCorrected) return
-      await transaction.commit()
-      this.#note(cursor, { cursor, count: 0 })
+      await this.#move({ cursor, count: 0 }, async () => allOf(await order.onGap?.({ decree, entries }, lock)))
       this.#job.workEnded(true)
     } finally {
       this.#job.workEnded(false)
     }
   }
 
-  /** Advances the cursor without running the handler. */
-  async #move(progress: Progress): Promise<void> {
+  /** Advances the cursor without running the handler. Fails if somebody writes the cursor, also while `work` runs. */
+  async #move(progress: Progress, work?: () => Promise<unknown>): Promise<void> {
     const text = textOfProgress(progress)
     const transaction = new CursorTransaction(this.#term, text)
     await transaction.begin(this.#stored.text)
+    this.#term.limits.signal.throwIfAborted()
+    await work?.()
     await transaction.commit()
     this.#note(text, progress)
   }
@@ -156,13 +146,13 @@ export class Consumer {
     // Back off after conflicts, except before the first retry.
     if (this.#conflict !== null && failures > 1)
       await pause(clock, retryPauseMs(failures - 2, parts.chance()), limits.signal)
-    if (job.thrown?.cursor !== this.#stored.text) job.thrown = null
-    if (job.thrown !== null) {
-      const leftMs = Math.max(0, job.thrown.since + order.retryMs - clock.now())
-      await pause(clock, Math.min(leftMs, lastingPauseMs(job.thrown.times - 1, parts.chance())), limits.signal)
+    const { thrown, plainReads } = this.#tries
+    if (thrown !== null) {
+      const leftMs = Math.max(0, thrown.since + order.retryMs - clock.now())
+      await pause(clock, Math.min(leftMs, lastingPauseMs(thrown.times - 1, parts.chance())), limits.signal)
     }
     const most = Math.min(
-      job.thrown === null ? order.maxBatch : 1,
+      thrown === null ? order.maxBatch : 1,
       this.#suspects?.piece ?? Number.POSITIVE_INFINITY,
       this.#suspects?.left ?? order.maxBatch,
     )
@@ -176,7 +166,6 @@ export class Consumer {
       from < to ? `decrees ${from} to ${to}` : `decree ${from}`,
     )
     const { tx } = transaction
-    const plainReads = this.#plainReads()
     let time = null as number | null
     const handler = async () => {
       const begunAt = clock.now()
@@ -210,18 +199,17 @@ export class Consumer {
     }
   }
 
-  /** Returns the tracker of plain gets. Those of a failed run go on counting, since a cache may have kept them. */
-  #plainReads(): PlainReads {
+  get #tries(): Tries {
     const [job, cursor] = [this.#job, this.#stored.text]
-    if (job.uncommitted?.cursor !== cursor)
-      job.uncommitted = { cursor, plainReads: new PlainReads(this.#term.parts, 'consume') }
-    return job.uncommitted.plainReads
+    if (job.tries?.cursor !== cursor)
+      job.tries = { cursor, timesLate: 0, thrown: null, plainReads: new PlainReads(this.#term.parts, 'consume') }
+    return job.tries
   }
 
   #passed(first: Change, batch: Batch, load: Load, caught: unknown): void {
     const { changes } = batch
     this.#job.size.passed(changes, load)
-    this.#conflict = this.#job.thrown = this.#job.uncommitted = null
+    this.#conflict = this.#job.tries = null
     if (this.#suspects !== null) this.#suspects.left -= changes.length
     if (this.#suspects?.left === 0) this.#suspects = null
     if (caught !== null)
@@ -238,29 +226,28 @@ export class Consumer {
     const { changed, hasThrown: isThrown } = transaction
     const [job, term, { changes }] = [this.#job, this.#term, batch]
     const { parts, order, limits } = term
-    const [now, cursor] = [parts.clock.now(), this.#stored.text]
+    const [now, tries] = [parts.clock.now(), this.#tries]
     const since = this.#conflict?.since ?? now
-    const timesLate = 1 + (job.late?.cursor === cursor ? job.late.attempts : 0)
-    const thrown = { cursor, since: job.thrown?.since ?? now, times: 1 + (job.thrown?.times ?? 0) }
+    const thrown = { since: tries.thrown?.since ?? now, times: 1 + (tries.thrown?.times ?? 0) }
     const { why, next, size } = verdictOn({
       error,
       isThrown,
       changes: changes.length,
       isTermOver: limits.signal.aborted,
-      timesLate,
+      timesLate: tries.timesLate + 1,
       mayRetry: now - thrown.since < order.retryMs,
       isContended: now - since >= parts.calls.deadlineMs(limits.deadlineMs),
       followsRestore: parts.search.followRestore,
     })
     if (size !== 'same') job.size.failed(changes, load, size === 'fewer changes')
-    if (why === 'late' && changes.length === 1) job.late = { cursor, attempts: timesLate }
+    if (why === 'late' && changes.length === 1) tries.timesLate += 1
     const contender = this.#conflict?.contender ?? new Contender(parts)
     this.#conflict = why === 'conflict' ? { keys: changed, since, contender } : null
     if (why === 'conflict') term.failures += 1
     const cause = { cause: error, reason: isThrown ? 'function-threw' : undefined } as const
     if (next === 'give up') return this.#giveUp(first, batch, cause)
     if (next === 'retry') {
-      job.thrown = thrown
+      tries.thrown = thrown
       // The default listener's warning already names the consumer.
       const subject = order.onError === undefined ? 'It' : `The consumer ${quoted(order.name)}`
       const message = `${subject} has failed at ${nameOf(first, batch)}, and tries again: ${showInvisible(textOf(error))}`
@@ -357,9 +344,6 @@ const deletedError = (name: string, decree: number): ParliamentError =>
     'STATE_GONE',
     `The cursor ${quoted(name)} was deleted, so the consumer skips all changes up to decree ${decree} that it has not handled.`,
   )
-
-const correctedError = (name: string): ParliamentError =>
-  new ParliamentError('BEHIND', `A priest may have sent wrong changes, so ${quoted(name)} must rebuild its results.`)
 
 const nameOf = ({ decree }: Change, { changes }: Batch): string =>
   changes.length === 1

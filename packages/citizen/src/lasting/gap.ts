@@ -10,16 +10,15 @@
 import { cursorOf, ParliamentError, placeOf, quoted } from '@paxon/wire'
 import { get } from '../keys/get-and-delete.js'
 import { put } from '../keys/put-cas-increment.js'
+import { OwnLock } from '../locks/held-lock.js'
 import type { Parts } from '../parts.js'
-import { pause } from '../signals.js'
 import { progressIn } from './backlog.js'
 import type { Job, Order } from './job.js'
 import { type AttemptLimits, retrying } from './retry-loop.js'
 
-/**
- * Stores the duty to rebuild in the background. It goes on after the lock is lost or the call has ended, until the
- * citizen is closed.
- */
+type Limits = Omit<AttemptLimits, 'failFast'>
+
+/** Stores the duty to rebuild in the background, even after the call has ended, until the citizen is closed. */
 export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correction' | 'switch'): void {
   const [{ calls, search, end }, { name, deadlineMs }] = [parts, order]
   const limits = { deadlineMs, failFast: false } as const
@@ -27,11 +26,9 @@ export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correcti
   const store = async () => {
     if (after === 'switch') {
       const { value } = await get(calls, name, limits)
-      const place = placeOf(progressIn(value ?? '')?.cursor)
       parliament = search.lastSeen.parliament
-      // A missing cursor was lost with the changes. One of this parliament is no proof of a rebuild: an instance that
-      // started after the switch may have found none, and begun at the present.
-      if (value !== null && (place?.parliament !== parliament || place.decree === null)) return
+      if (value !== null && placeOf(progressIn(value)?.cursor)?.parliament !== parliament) return
+      if (await hasSeenDuty(parts, order).catch(() => false)) return
     }
     await put(calls, name, cursorOf(parliament, null), limits)
   }
@@ -40,33 +37,39 @@ export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correcti
 }
 
 /**
- * How often, in ms, to check whether another instance of the consumer has moved the cursor past a gap in the history.
+ * Whether this parliament's history shows that the duty was stored, or that an operator has put or deleted the cursor.
+ * Its present value proves nothing: an instance that started after the switch may have found none, and stored one.
  */
-const LOOK_MS = 1_000
+async function hasSeenDuty({ watches }: Parts, { name, deadlineMs }: Order): Promise<boolean> {
+  for await (const { operation, value } of watches.history({ key: name }, { deadlineMs }))
+    if (operation === 'put' || value === null || placeOf(value)?.decree === null) return true
+  return false
+}
 
-type Limits = Omit<AttemptLimits, 'failFast'>
+/** Stores the duty, and ends the term as a switch does, so that nothing that it has read is committed. */
+export function correct(parts: Parts, job: Job, order: Order): void {
+  storeDuty(parts, job, order, 'correction')
+  const message = `A priest may have sent wrong changes, so ${quoted(order.name)} must rebuild its results.`
+  if (job.lock?.signal.aborted === false) OwnLock.placeOf(job.lock).lost(new ParliamentError('LEASE_ENDED', message))
+}
 
 /**
- * Resolves once no changes after a consumer's cursor are missing from the history.
- * @param stored the value of the cursor's key
+ * Keeps a quiet watch open until `signal` aborts. A priest corrects only open watches, and that of the consumed keys is
+ * closed between attempts and while another instance has the lock.
  */
-export async function untilNoGap(parts: Parts, order: Order, stored: string, limits: Limits): Promise<void> {
-  const { signal } = limits
-  // Check each new cursor, since another instance also changes it when it stores the duty to rebuild.
-  for (let now = stored; !signal.aborted; ) {
-    const [checked, cursor] = [now, progressIn(now)?.cursor]
-    // Repeat a check that fails in an outage, since it says nothing about the gap.
-    if (cursor === undefined || !(await retrying(parts, limits, () => hasGap(parts, order, cursor, limits)))) return
-    while (!signal.aborted && now === checked) {
-      await pause(parts.clock, LOOK_MS, signal)
-      // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again.
-      now = await get(parts.calls, order.name, limits).then(
-        ({ value }) => value ?? checked,
-        () => checked,
-      )
-    }
-  }
-}
+export const hearCorrections = (parts: Parts, job: Job, order: Order, signal: AbortSignal): Promise<void> =>
+  retrying(parts, { signal }, async () => {
+    for await (const _ of parts.watches.watchLock(order.name, { signal }, () => correct(parts, job, order)));
+  })
+
+/** Resolves once no changes after a consumer's cursor are missing from the history. */
+export const untilNoGap = (parts: Parts, order: Order, limits: Limits): Promise<void> =>
+  retrying(parts, limits, async () => {
+    const { value } = await get(parts.calls, order.name, limits)
+    // Keep waiting while the cursor is deleted, since the next holder of the lock will store it again.
+    if (value === null || (await hasGap(parts, order, progressIn(value)?.cursor ?? value, limits)))
+      throw new ParliamentError('BEHIND', 'The gap is still open.')
+  })
 
 async function hasGap(parts: Parts, order: Order, cursor: string, limits: Limits): Promise<boolean> {
   const { lastSeen } = parts.search

@@ -3,7 +3,7 @@ import type { ParliamentError } from '@paxon/wire'
 import type { Tx } from '../keys/attempt.js'
 import type { Entry } from '../keys/list.js'
 import type { PlainReads } from '../keys/plain-reads.js'
-import type { HeldLock } from '../locks/held-lock.js'
+import type { HeldLock, OwnLock } from '../locks/held-lock.js'
 import type { Watched } from '../options.js'
 import { BatchSizes } from './batch-size.js'
 import type { LastingOptions } from './retry-loop.js'
@@ -27,6 +27,16 @@ export interface Order {
   readonly batchMs: number
 }
 
+/** What the handler's runs on the changes after `cursor` have left, while none is committed. */
+export interface Tries {
+  readonly cursor: string | null
+  timesLate: number
+  /** When the handler first threw on a single change, and how often. */
+  thrown: { readonly since: number; readonly times: number } | null
+  /** The plain gets of a failed run go on counting, since a cache may have kept them. */
+  readonly plainReads: PlainReads
+}
+
 /** The state of one `consume` call that outlives retries and losses of the lock. */
 export class Job {
   readonly size = new BatchSizes()
@@ -34,12 +44,9 @@ export class Job {
   isEnding = false
   /** Resolves when `storeDuty` has no write left to make. */
   storing: Promise<unknown> = Promise.resolve()
-  /** How often the change after `cursor` has timed out. */
-  late: { readonly cursor: string | null; readonly attempts: number } | null = null
-  /** When the handler first threw on the change after `cursor`, and how often. */
-  thrown: { readonly cursor: string | null; readonly since: number; readonly times: number } | null = null
-  /** The plain gets of the handler's runs on the changes after `cursor`. */
-  uncommitted: { readonly cursor: string | null; readonly plainReads: PlainReads } | null = null
+  tries: Tries | null = null
+  /** The lock of the latest term; null before the first. */
+  lock: OwnLock | null = null
   readonly #stop = new AbortController()
   /** Aborts on `stop`. */
   readonly signal: AbortSignal = this.#stop.signal

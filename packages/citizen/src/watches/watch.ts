@@ -172,8 +172,12 @@ export class OpenWatches {
     })
   }
 
-  watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {
-    return this.#follow(KINDS.lock, { lock: name }, options, eventsOfLock())
+  watchLock(
+    name: string,
+    options: Pick<WatchOptions, 'signal'> = {},
+    onCorrection = () => {},
+  ): AsyncIterableIterator<LockEvent, undefined> {
+    return this.#follow(KINDS.lock, { lock: name }, options, { ...eventsOfLock(), onCorrection })
   }
 
   /** Watches one lease's request for a lock: yields its current status, and then the grant. */

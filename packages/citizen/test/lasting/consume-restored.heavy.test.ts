@@ -1,4 +1,4 @@
-import type { Citizen } from '@paxon/citizen'
+import type { Citizen, ConsumeOptions } from '@paxon/citizen'
 import { restore } from '@paxon/god'
 import { SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
@@ -63,6 +63,9 @@ describe('a restore removes the cursor of a running consumer', () => {
     const program = (host: string) =>
       citizenOf(island, island.names, { network: new MemoryNetwork(island.hub, host), followRestore: true })
     const shop = program('shop')
+    // What an operator did before the backup settles nothing.
+    await soon(shop.put('c', 'former'))
+    await soon(shop.delete('c'))
     const file = await soon(backUp(shop))
     let index: string[] = []
     const start = (host: string) =>
@@ -107,5 +110,51 @@ describe('a restore removes the cursor of a running consumer', () => {
     for (const name of island.names) island.hub.mend('first', name)
     await island.pass(30_000)
     expect(index()).toEqual(['o/new'])
+  })
+})
+
+describe.each(['has', 'lacks'])('an instance reconnects late after a restore whose backup %s the cursor', (backup) => {
+  async function setUp(onGap?: ConsumeOptions['onGap']) {
+    const island = await Island.founded('alpha', 'beta', 'gamma')
+    const soon = <T>(call: Promise<T>) => settled(island, call, 60_000)
+    const program = (host: string) =>
+      citizenOf(island, island.names, { network: new MemoryNetwork(island.hub, host), followRestore: true })
+    const shop = program('shop')
+    const start = (host: string) => program(host).consume('c', { prefix: 'o/' }, count, { onGap, onError() {} })
+    const early = await soon(backUp(shop))
+    const [late, prompt] = [start('late'), start('prompt')]
+    const endings = [late, prompt].map((call) => Promise.allSettled([call]))
+    await soon(Promise.all([late.ready, prompt.ready]))
+    const file = backup === 'has' ? await soon(backUp(shop)) : early
+    for (const name of island.names) island.hub.cut('late', name)
+    await restoreFrom(island, file)
+    await soon(shop.get('any'))
+    await island.pass(30_000)
+    /** Lets the late instance back. @returns the count after one more order */
+    async function reconnect() {
+      for (const name of island.names) island.hub.mend('late', name)
+      await island.pass(30_000)
+      await soon(shop.put('o/new', ''))
+      await island.pass(5_000)
+      return (await soon(shop.get('count'))).value
+    }
+    return { soon, shop, start, endings, reconnect }
+  }
+
+  test('and does not repeat a finished rebuild', async () => {
+    const onGap = jest.fn()
+    const { reconnect } = await setUp(onGap)
+    expect(await reconnect()).toBe('1')
+    expect(onGap).toHaveBeenCalledTimes(1)
+  })
+
+  test.each(['written', 'deleted'])('and goes on from a cursor that an operator has %s', async (what) => {
+    const { soon, shop, start, endings, reconnect } = await setUp()
+    expect(await soon(Promise.resolve(endings[1]))).toMatchObject([{ reason: { code: 'STATE_GONE' } }])
+    const events = shop.watch({ prefix: 'o/' })
+    const cursor = `${(await soon(events.next())).value?.cursor}`
+    await soon<unknown>(what === 'written' ? shop.put('c', cursor) : shop.delete('c'))
+    start('next').catch(() => {})
+    expect(await reconnect()).toBe('1')
   })
 })

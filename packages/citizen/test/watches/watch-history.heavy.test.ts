@@ -301,6 +301,36 @@ test('a watch gets its changes from a priest that is cut off from the others', a
   expect(await read(cursor, reader)).toEqual(numbers(4))
 })
 
+test.each([
+  ['before', 'has them'],
+  ['after', 'has them'],
+  ['before', 'lacks them'],
+  ['after', 'lacks them'],
+])('a priest that was cut off %s the cursor does not stall a watch, if the third %s', async (when, third) => {
+  const { island, citizen, soon, write, read, restart } = await setUp(OFTEN, ALL)
+  await soon(citizen.preside('gamma'))
+  const cutOff = async () => {
+    await island.pass(500)
+    for (const name of ['alpha', 'gamma']) {
+      island.hub.cut(name, 'beta')
+      island.hub.cut('beta', name)
+    }
+    await island.pass(3_000)
+  }
+  if (when === 'before') await cutOff()
+  const after = await write(1)
+  if (when === 'after') await cutOff()
+  await write(30)
+  await island.pass(500)
+  for (const host of (third === 'has them' ? ['alpha'] : ['alpha', 'gamma']).map((name) => island.host(name)))
+    await restart(host, () => filesOf(host, 'notes').map((file) => host.disk.remove(file)))
+  const reader = citizenOf(island, ALL)
+  await soon(reader.get('k'))
+  const begunAt = island.clock.now()
+  expect(await read(after, reader)).toEqual(third === 'has them' ? numbers(30, 1) : ['state'])
+  expect(island.clock.now() - begunAt).toBeLessThan(3_000)
+})
+
 test('a cursor gives the state if it is of another parliament, and may come from a file', async () => {
   const { citizen, write, read, cursor } = await setUp()
   await write(2)

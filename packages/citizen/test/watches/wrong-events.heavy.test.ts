@@ -203,6 +203,40 @@ describe('a consumer that has committed a wrong change', () => {
     reader.close()
   })
 
+  test.each(['between two attempts', 'after its lock has gone to another instance'])(
+    'rebuilds its results if the correction comes %s',
+    async (when) => {
+      const { island, done, writer, reader, law, follower, copies, consume, onGap } = await setUpConsumer()
+      const { lawKeeper } = memberOf(follower)
+      const stateDiffers = jest.spyOn(lawKeeper, 'stateDiffers').mockImplementation(() => {})
+      let hasFailed = false
+      void consume({ onGap }, () => {
+        if (hasFailed) return
+        hasFailed = true
+        throw new ParliamentError('NO_PRESIDENT', 'not now')
+      })
+      await island.pass(500)
+      Reflect.get(law, 'entries').get('epoch').value = '50'
+      await done(writer.increment('epoch'))
+      await island.until(() => copies.length === 1)
+      if (when === 'between two attempts') await done(writer.put('epoch/other', ''))
+      else {
+        void writer.consume('c', { prefix: 'epoch' }, () => {}, { onGap, onError() {} })
+        await island.pass(100)
+        const { holders } = await done(writer.lockStatus('c'))
+        for (const { lease, token } of holders) await done(writer.freeLock('c', { lease, token }))
+        await island.pass(15_000)
+      }
+      await island.until(() => hasFailed || when !== 'between two attempts')
+      await island.pass(20)
+      stateDiffers.mockRestore()
+      lawKeeper.stateDiffers('its snapshot differs')
+      await island.pass(15_000)
+      expect(copies).toEqual(['51', '11'])
+      for (const citizen of [reader, writer]) citizen.close()
+    },
+  )
+
   test('runs onGap again if its state was wrong', async () => {
     const { island, done, writer, reader, law, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
     await done(writer.put('c', `p${'f'.repeat(32)}.1`))
