@@ -1,8 +1,15 @@
 import { applyRecord, heldToOf } from '@paxon/synod'
 import { messageOf, ParliamentError } from '@paxon/wire'
 import { type Disk, isFileError } from '../disk/disk.js'
-import type { Ledger } from '../ledger.js'
+import type { Opened } from '../ledger.js'
+import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import { foldersIn, type Opening, readOpening } from './opening-cases.js'
+
+interface OpenLedger {
+  readonly heldTo: number
+  readonly opened: Pick<Opened, 'me'>
+  readonly snapshots: Pick<SnapshotStore, 'all'>
+}
 
 /**
  * Reads an open ledger's files as its next start would, and writes nothing. Yields between pages. The priest may go on
@@ -11,7 +18,7 @@ import { foldersIn, type Opening, readOpening } from './opening-cases.js'
  * @param folder the priest's own folder, DIR/NAME
  * @returns why a start would lose the vote or need another priest's data; null if it would have the whole state
  */
-export function* readBack(disk: Disk, folder: string, ledger: Ledger): Generator<void, string | null> {
+export function* readBack(disk: Disk, folder: string, ledger: OpenLedger): Generator<void, string | null> {
   const { heldTo, opened, snapshots } = ledger
   const agreedAt = snapshots.all.findLast(({ agreed }) => agreed)?.number ?? 0
   let opening: Opening
@@ -26,6 +33,8 @@ export function* readBack(disk: Disk, folder: string, ledger: Ledger): Generator
   const startsFrom = chosen?.number ?? 0
   const keepsVote = opening.case !== 'in doubt' && opening.case !== 'new'
   const hasSnapshot = startsFrom >= Math.max(agreedAt, (owner.kept?.from ?? 1) - 1)
-  if (keepsVote && hasSnapshot && heldToOf(state) >= heldTo) return null
+  // A block of the last page is mended from a copy that later writes replace.
+  const isMended = opening.pagesToRewrite.some(({ page }) => page + 1 === opening.page)
+  if (keepsVote && !isMended && hasSnapshot && heldToOf(state) >= heldTo) return null
   return findings.join('; ') || 'some of its files are gone'
 }

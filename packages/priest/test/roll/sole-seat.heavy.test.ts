@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { readBack, readLedger } from '@paxon/ledger'
 import type { Host } from '../../../../testing/priest/host.js'
 import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
 
@@ -16,10 +17,10 @@ async function withValue(laterPuts: number) {
   return { island, citizen }
 }
 
-/** Flips a bit of `VALUE` in all files with this ending. */
+/** Flips a bit of `VALUE` in all files with this ending. A page may also have a copy of it behind a seal. */
 function damage({ disk }: Host, ending = '.page'): void {
   for (const [path, bytes] of disk.copyOf('island')) {
-    const at = Buffer.from(bytes).indexOf(VALUE)
+    const at = Buffer.from(bytes).lastIndexOf(VALUE)
     if (at >= 0 && path.endsWith(ending)) disk.flip(`island/${path}`, at, 1)
   }
 }
@@ -45,6 +46,19 @@ test.each([
   for (const other of othersThan(name)) island.host(other).kill()
   await island.restart(name)
   expect((await island.done(island.client(name).get('order'))).value).toBe(VALUE)
+})
+
+test('damage that a start would mend only until the next writes counts too', async () => {
+  const { island, citizen } = await withValue(0)
+  const beta = island.host('beta')
+  await island.done(citizen.put('order', VALUE))
+  damage(beta)
+  expect(readLedger(beta.disk, 'island/beta')?.doubt).toBeNull()
+  const ledger = { heldTo: 0, opened: { me: island.core('beta').me }, snapshots: { all: [] } }
+  const reading = readBack(beta.disk, 'island/beta', ledger)
+  let step = reading.next()
+  while (step.done !== true) step = reading.next()
+  expect(step.value).toMatch(/mended/)
 })
 
 test('a damaged snapshot keeps the change waiting, which can be cancelled, and other changes do not wait', async () => {
