@@ -75,7 +75,7 @@ test('a ledger that was changed by hand is a violation: exit code 1', async () =
   const folder = join(island.dir, 'alpha', 'ledger')
   const page = readdirSync(folder).findLast((name) => name.endsWith('.page')) ?? ''
   const path = join(folder, page)
-  const at = readFileSync(path).lastIndexOf('"type":"')
+  const at = readFileSync(path).lastIndexOf('"lastTried"')
   const file = openSync(path, 'r+')
   writeSync(file, 'X', at + 8)
   closeSync(file)
