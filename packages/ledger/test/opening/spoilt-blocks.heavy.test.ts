@@ -184,3 +184,17 @@ test('the loss of the newest page is noticed', () => {
   machine.disk.wipe(machine.page(3))
   expect(machine.open().opened.case).toBe('in doubt')
 })
+
+test('a flipped bit anywhere in the last page, after a reboot, costs no decree unless the ledger is in doubt', () => {
+  const { machine } = written(10)
+  machine.crash()
+  const end = machine.bytes(2).findLastIndex((byte) => byte !== 0)
+  const outcomes = new Set<number | string>()
+  for (let offset = 0; offset <= end; offset += 29) {
+    machine.disk.flip(machine.page(2), offset, 1 << (offset % 8))
+    const reading = readLedger(machine.disk, FOLDER)
+    outcomes.add(reading?.doubt === null ? [...reading.decrees()].length : 'in doubt')
+    machine.disk.flip(machine.page(2), offset, 1 << (offset % 8))
+  }
+  expect(outcomes).toEqual(new Set([10, 'in doubt']))
+})
