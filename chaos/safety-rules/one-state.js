@@ -28,6 +28,15 @@ export const ONE_STATE = [
     test: [ONE_STATE_TESTS, 'show no other past'],
   },
   {
+    name: 'edited-last-answer',
+    edit: [
+      'packages/priest/src/law/agreed-past.ts',
+      'own.decrees === owed.decrees && own.answers !== owed.answers',
+      'false',
+    ],
+    test: ['packages/priest/test/law/one-state.heavy.test.ts', 'shows no other answer, and the old law goes on'],
+  },
+  {
     name: 'command-not-in-force',
     edit: [DEFINE_LAW, 'if (this.#inForce?.has(name) === false) return bytesOf(NOT_IN_FORCE)', ''],
     test: [CHANGED_LAW, 'is refused alike and ends nobody'],

@@ -8,6 +8,7 @@ import { object } from './without-eval.js'
 const lifeSchema = z.string().regex(/^[0-9a-f]{16}$/)
 
 const digestSchema = lifeSchema
+const digestsSchema = object({ number: numberSchema, decrees: digestSchema, answers: digestSchema })
 
 /**
  * The maximum number of command-name checksums (`seals`) in a handshake. A priest whose law has more commands sends
@@ -37,7 +38,9 @@ export const peerHelloSchema = object({
   law: lawSchema,
   /** Describes a user-defined law. Omitted with the built-in law (docs/internals/LAWS.md). */
   ownLaw: object({
-    digest: object({ number: numberSchema, decrees: digestSchema, answers: digestSchema }).nullable(),
+    digest: digestsSchema.nullable(),
+    /** The digest of the last answers that a priest gave before a kill, if the sender has not reproduced it yet. */
+    owed: digestsSchema.optional(),
     boundary: object({ number: numberSchema, snapshot: z.string().regex(/^[0-9a-f]{32}$/) }).nullable(),
     /** The decree of the snapshot from which the law has started. */
     base: numberSchema,

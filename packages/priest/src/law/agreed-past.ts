@@ -2,6 +2,7 @@ import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError } f
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
+import { LAST_ANSWERS_FILE } from './last-answers.js'
 import type { Halt, LawGuard } from './law-guard.js'
 
 /**
@@ -33,16 +34,28 @@ export class AgreedPast implements LawGuard {
   /** Digests (checksums of answers) that a majority has shared and this law has yet to reproduce, by decree number. */
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
+  /**
+   * The digests of the last answers that priests gave before a kill, and that this law has not reproduced, by decree
+   * number. They are not binding, so a binding digest of the same or a later decree overrules them.
+   */
+  private readonly owed = new Map<number, BindingDigest>()
+  private contradicted: BindingDigest | null = null
+  /** Whether this process has helped to make a digest binding. A restarted peer's last answers cannot stop it then. */
+  private hasBound = false
   private thrown: Error | null = null
   /** The revision mismatch or failed migration that keeps the law from applying the next decree. */
   private unfit: RevisionError | null = null
 
-  /** @param replayedTo the last decree that an earlier run may have applied, possibly with a different law */
-  constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number) {
+  /**
+   * @param replayedTo the last decree that an earlier run may have applied, possibly with a different law
+   * @param answered the digest as of the last answer of an earlier run
+   */
+  constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number, answered: BindingDigest | null = null) {
     this.executor = executor
     this.agreed = agreed
     this.replayedTo = replayedTo
     this.rewind()
+    if (answered !== null) this.owe(answered)
   }
 
   get boundTo(): number {
@@ -55,6 +68,22 @@ export class AgreedPast implements LawGuard {
 
   get isChecked(): boolean {
     return this.due.size === 0
+  }
+
+  get owesAnswers(): boolean {
+    return this.owed.size > 0
+  }
+
+  /** The latest digest in `owed`, which peers must reproduce too. */
+  get lastOwed(): BindingDigest | undefined {
+    return this.owed.get(Math.max(...this.owed.keys()))
+  }
+
+  get contradiction(): Halt | null {
+    const from = this.contradicted
+    if (from === null || !this.owed.has(from.number)) return null
+    const why = `it answers the decrees up to ${from.number} differently than a priest did just before it was killed: the law was edited without a pause, or it is not deterministic. ${CURE}. If the old answers are to be given up, stop all priests, and delete the file ${LAST_ANSWERS_FILE} in each one's folder; ${RECIPE}`
+    return { kind: 'differs', why, from }
   }
 
   get halt(): Halt | null {
@@ -109,13 +138,14 @@ export class AgreedPast implements LawGuard {
   rewind(): void {
     this.unfit = null
     this.base = Number.POSITIVE_INFINITY
-    this.missed = null
+    this.missed = this.contradicted = null
     if (this.agreed.digest !== null) this.due.set(this.boundTo, this.agreed.digest)
   }
 
   restored(): void {
     this.base = this.executor.number
-    for (const number of this.due.keys()) if (number < this.base) this.due.delete(number)
+    for (const digests of [this.due, this.owed])
+      for (const number of digests.keys()) if (number < this.base) digests.delete(number)
     this.applied()
   }
 
@@ -136,6 +166,21 @@ export class AgreedPast implements LawGuard {
     this.executor.copyDigests(this.recent, (number % KEPT) * WORDS)
     const digest = this.due.get(number)
     if (digest !== undefined) this.check(digest)
+    if (this.owed.size > 0) this.checkOwed(number)
+  }
+
+  private owe(digest: BindingDigest): void {
+    const isPast = digest.number <= this.executor.number && this.base <= this.executor.number
+    if (digest.number <= this.boundTo || (isPast && this.digestAt(digest.number) === null)) return
+    this.owed.set(digest.number, digest)
+    this.checkOwed(digest.number)
+  }
+
+  private checkOwed(number: number): void {
+    const [owed, own] = [this.owed.get(number), this.owed.has(number) ? this.digestAt(number) : null]
+    if (owed === undefined || own === null) return
+    if (own.decrees === owed.decrees && own.answers !== owed.answers) this.contradicted = owed
+    else this.owed.delete(number)
   }
 
   /**
@@ -164,9 +209,10 @@ export class AgreedPast implements LawGuard {
 
   /**
    * Processes a peer's handshake, which reports the latest digest (checksum) that a majority agreed on, and the decree
-   * at which the law's code last changed.
+   * at which the law's code last changed. After a kill it may also report the last answers that were given.
    */
-  told({ digest, boundary }: Agreed): void {
+  told({ digest, boundary, owed }: Agreed & { readonly owed?: BindingDigest | undefined }): void {
+    if (owed !== undefined && !this.hasBound) this.owe(owed)
     if (boundary !== null) this.raiseBoundary(boundary)
     if (digest === null || digest.number <= this.boundTo || this.halt !== null) return
     const { number } = this.executor
@@ -175,7 +221,13 @@ export class AgreedPast implements LawGuard {
   }
 
   bind(digest: BindingDigest): void {
+    this.hasBound = true
+    this.keepBinding(digest)
+  }
+
+  private keepBinding(digest: BindingDigest): void {
     if (digest.number > this.boundTo) this.agreed = { ...this.agreed, digest }
+    for (const number of this.owed.keys()) if (number <= digest.number) this.owed.delete(number)
   }
 
   raiseBoundary(boundary: Boundary): void {
@@ -197,7 +249,7 @@ export class AgreedPast implements LawGuard {
     // If even the decrees differ, a ledger is at fault, not the law. The regular comparison with peers will find out
     // which ledger.
     if (own.decrees !== digest.decrees) return
-    if (own.answers === digest.answers) return this.bind(digest)
+    if (own.answers === digest.answers) return this.keepBinding(digest)
     this.due.set(digest.number, digest)
     this.missed ??= digest
   }

@@ -19,6 +19,13 @@ export interface LawGuard {
   /** Whether the law has reproduced every checksum of answers that a majority is known to have agreed on. */
   readonly isChecked: boolean
   /**
+   * Whether the law has yet to reproduce an answer that a priest gave just before it was killed. Until then it must not
+   * help a majority to agree on any digest or snapshot.
+   */
+  readonly owesAnswers: boolean
+  /** Set if the law has failed to. It serves no client then, but goes on applying decrees, since a majority may overrule that priest. */
+  readonly contradiction: Halt | null
+  /**
    * The last decree up to which a majority has agreed on the law's answers. A peer that reports different answers for
    * those decrees is ignored.
    */
@@ -38,6 +45,8 @@ export interface LawGuard {
 export const unguarded = (executor: LawExecutor): LawGuard => ({
   halt: null,
   isChecked: true,
+  owesAnswers: false,
+  contradiction: null,
   boundTo: 0,
   apply: (number, decree) => executor.apply(number, decree),
   bind() {},

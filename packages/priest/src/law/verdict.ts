@@ -16,6 +16,8 @@ export interface LawFacts {
   readonly halt: Halt | null
   /** The law has reproduced all answers that a majority is known to have shared. */
   readonly isChecked: boolean
+  /** The law has yet to reproduce the last answers that a priest gave before it was killed. */
+  readonly owesAnswers: boolean
   /**
    * Another member's law gave different answers to the same decrees, and no majority has sided with either yet. So ours
    * may be the wrong one.
@@ -117,7 +119,7 @@ export function verdictOn(facts: LawFacts): Verdict {
     // vote may break the tie.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
     isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
-    maySave: facts.isChecked && halt === null,
+    maySave: facts.isChecked && !facts.owesAnswers && halt === null,
     hasFailed: action === 'refuse' && why !== 'in doubt',
     isSuspect: isAtFault || facts.isRebuilding || facts.isNotDeterministic || facts.isInDoubt,
     halt,
@@ -152,6 +154,7 @@ export const NO_TROUBLE: LawFacts = {
   isRebuilding: false,
   halt: null,
   isChecked: true,
+  owesAnswers: false,
   isDisputed: false,
   isUnproven: false,
   mayHaveMigrated: false,

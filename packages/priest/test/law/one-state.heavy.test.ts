@@ -41,6 +41,64 @@ test('priests that are all restarted with an edited law show no other past', asy
   expect(await balanceAt(bank, 'alpha')).toBe('no answer')
 })
 
+describe('after a kill just behind an answer', () => {
+  /** Changes only the last deposit before the kill. */
+  const ofTen = (accounts: State<number>, to: string, amount: number) =>
+    Bank.commands.deposit(accounts, to, amount === 10 ? 9 : amount)
+  const Edited = defineLaw({ ...Bank, commands: { ...Bank.commands, deposit: ofTen } })
+  const halts = ({ island }: SetUp, names: readonly string[]) =>
+    names.map((name) => /just before it was killed/.test(island.host(name).status.ownLaw?.halted ?? ''))
+
+  async function killedWith(law: typeof Bank, names: readonly string[] = NAMES) {
+    const bank = await setUp(Bank, [...names])
+    await bank.bound()
+    await bank.done(bank.commands.deposit('ada', 10))
+    bank.restart(law, [...names])
+    await bank.island.pass(8_000)
+    return bank
+  }
+
+  test.each([[['alpha']], [NAMES]])('an edit of %j shows no other answer, and the old law goes on', async (names) => {
+    const bank = await killedWith(Edited, names)
+    expect(halts(bank, names)).toEqual(names.map(() => true))
+    expect(await balanceAt(bank, 'alpha')).toBe('no answer')
+    bank.restart(Bank, [...names])
+    await bank.island.pass(3_000)
+    expect(await balanceAt(bank, 'alpha')).toBe(110)
+  })
+
+  test('the operator can give those answers up', async () => {
+    const bank = await killedWith(Edited)
+    for (const name of NAMES) {
+      bank.island.host(name).kill()
+      bank.island.host(name).disk.remove(`island/${name}/last-answers`)
+    }
+    bank.restart(Edited)
+    await bank.island.pass(3_000)
+    expect(await balanceAt(bank, 'alpha')).toBe(109)
+  })
+
+  test('a new command stops nobody', async () => {
+    const bank = await killedWith(defineLaw({ ...Bank, commands: { ...Bank.commands, other: () => 1 } }))
+    expect(await balanceAt(bank, 'alpha')).toBe(110)
+  })
+
+  test('a priest that had wrong code is overruled by the majority, and stops no other', async () => {
+    const bank = await setUp()
+    const { island } = bank
+    await bank.bound()
+    bank.restart(Edited, ['gamma'])
+    await bank.ready()
+    await bank.done(bank.commands.deposit('ada', 10))
+    const { applied } = island.president.status
+    await island.until(() => island.host('gamma').status.applied >= applied)
+    bank.restart(Bank, ['gamma'])
+    await island.until(() => halts(bank, ['gamma'])[0] === true)
+    await island.pass(6_000)
+    expect(await Promise.all(NAMES.map((name) => balanceAt(bank, name)))).toEqual([110, 110, 110])
+  })
+})
+
 test('a priest that has lost the snapshot of a pause does not replay earlier commands with the new law', async () => {
   const bank = await setUp(Bank, ['alpha'])
   const { island, citizen, done, restart, removeSnapshots } = bank
