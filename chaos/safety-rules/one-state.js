@@ -24,7 +24,7 @@ export const ONE_STATE = [
   },
   {
     name: 'rewritten-past',
-    edit: [`${LAW}/agreed-past.ts`, 'if (own.answers === digest.answers) return this.bind', 'return this.bind'],
+    edit: [`${LAW}/agreed-past.ts`, 'if (own.answers === digest.answers) return this.keep', 'return this.keep'],
     test: [ONE_STATE_TESTS, 'show no other past'],
   },
   {

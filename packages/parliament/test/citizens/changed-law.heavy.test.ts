@@ -112,6 +112,7 @@ describe('a start never rewrites the past', () => {
     await bound(others)
     const before = snapshots(name)
     expect(before).toHaveLength(1)
+    island.host(name).disk.remove(`island/${name}/last-answers`)
     restart(Fee, [name])
     await halted(/differently/, [name])
     expect(island.host(name).lines.map(({ event }) => event)).toContain('law rebuilt')

@@ -74,7 +74,8 @@ export class BackupSender {
     )
     if (info === undefined) {
       const failure = whyNotSaved(decree)
-      if (offset === null && failure === null && clock.now() < until) this.held.push({ citizen, asked, until })
+      const mayCome = offset === null && failure === null && !isPauseAtRisk()
+      if (mayCome && clock.now() < until) this.held.push({ citizen, asked, until })
       // On `notSaved` the citizen retries after a pause, or tries another priest.
       else citizen.reply(errorReply(id, failure ?? notSaved(me, decree)))
       return
