@@ -64,7 +64,7 @@ function pack(from, name, ...without) {
 }
 
 function copyPrograms() {
-  const isProgram = /^(?!simulator\/|chamber\/dist\/site\/)\w+\/(?:(?:dist|bin)\/.*\.js|package\.json)$/
+  const isProgram = /^(?!chamber\/dist\/site\/)\w+\/(?:(?:dist|bin)\/.*\.js|package\.json)$/
   for (const path of readdirSync(join(clone, 'packages'), { recursive: true }))
     if (isProgram.test(path)) cpSync(join(clone, 'packages', path), join(packages, path))
 }

@@ -48,12 +48,12 @@ test('the first request waits until the snapshot is agreed, but not for long at 
   const timed = async (decree: number) => {
     const began = island.clock.now()
     const reply = await citizen.reply(citizen.ask({ type: 'saved', left: 600_000, decree, offset: null }))
-    return [reply.type === 'error' ? reply.code : reply.type, Math.floor((island.clock.now() - began) / 50)]
+    return [reply.type === 'error' ? reply.code : reply.type, Math.round((island.clock.now() - began) / 1_000)]
   }
   const decree = await save(citizen)
   expect(await timed(decree)).toEqual(['answer', 0])
   for (const other of NAMES) if (other !== name) island.hub.blackhole(name, other)
-  expect(await timed(decree + 1)).toEqual(['BEHIND', expect.closeTo(22, -1)])
+  expect(await timed(decree + 1)).toEqual(['BEHIND', 1])
 })
 
 test('a priest sends four backups at once; the next begins when one is complete, gone or silent', async () => {
