@@ -68,10 +68,11 @@ describe('a restore removes the cursor of a running consumer', () => {
     await soon(shop.delete('c'))
     const file = await soon(backUp(shop))
     let index: string[] = []
+    const errors: string[] = []
     const start = (host: string) =>
       program(host).consume('c', { prefix: 'o/' }, (changes) => index.push(...changes.map(({ key }) => key)), {
         onGap: hasOnGap ? ({ entries }) => (index = entries.map(({ key }) => key)) : undefined,
-        onError() {},
+        onError: ({ code }) => errors.push(code),
       })
     const first = start('first')
     const ending = Promise.allSettled([first])
@@ -83,7 +84,7 @@ describe('a restore removes the cursor of a running consumer', () => {
       await soon(shop.get('any'))
       await soon(shop.put('o/new', ''))
     }
-    return { island, soon, shop, start, ending, restoreAndWrite, index: () => index }
+    return { island, soon, shop, start, ending, restoreAndWrite, errors, index: () => index }
   }
 
   test('which rebuilds its results', async () => {
@@ -91,6 +92,17 @@ describe('a restore removes the cursor of a running consumer', () => {
     await restoreAndWrite()
     await island.pass(15_000)
     expect(index()).toEqual(['o/new'])
+  })
+
+  test('which waits for the history of its cursor, and rebuilds if no priest can read that', async () => {
+    const { island, restoreAndWrite, errors, index } = await setUp(true)
+    const { history } = Reflect.get(island.president.priest as object, 'member').store
+    const read = jest.spyOn(Object.getPrototypeOf(history), 'read').mockImplementation(() => {})
+    await restoreAndWrite()
+    await island.pass(30_000)
+    read.mockRestore()
+    expect(index()).toEqual(['o/new'])
+    expect(errors).not.toContain('STATE_GONE')
   })
 
   test('which rejects without onGap, and so does the next call', async () => {

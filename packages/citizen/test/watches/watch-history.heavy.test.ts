@@ -282,7 +282,7 @@ test('a watch skips nothing if the only priest with the changes ends an outage',
   expect(await read(cursor)).toEqual(numbers(30))
 })
 
-test('a watch gets its changes from a priest that is cut off from the others', async () => {
+test.each([0, 1_500])('a watch gets its changes from a cut-off priest whose disk takes %i ms', async (ms) => {
   const { island, citizen, soon, write, read, restart, cursor } = await setUp(OFTEN, ALL)
   await write(3)
   // The others' history begins well after the last of these changes.
@@ -296,6 +296,9 @@ test('a watch gets its changes from a priest that is cut off from the others', a
   }
   await island.pass(3_000)
   await write(1)
+  const { history } = Reflect.get(island.host('gamma').priest as object, 'member').store
+  const readNow = history.read.bind(history)
+  history.read = (...args: unknown[]) => island.clock.after(ms, () => readNow(...args))
   const reader = citizenOf(island, ALL)
   await soon(reader.get('k'))
   expect(await read(cursor, reader)).toEqual(numbers(4))

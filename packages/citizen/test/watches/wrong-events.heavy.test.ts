@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import type { ConsumeOptions } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
@@ -236,6 +237,18 @@ describe('a consumer that has committed a wrong change', () => {
       for (const citizen of [reader, writer]) citizen.close()
     },
   )
+
+  test('aborts the lock of an onGap whose state was wrong', async () => {
+    const { island, done, writer, reader, goWrong, consume } = await setUpConsumer()
+    await done(writer.put('c', `p${'f'.repeat(32)}.1`))
+    const signals: AbortSignal[] = []
+    void consume({ onGap: (_, { signal }) => signals.push(signal) > 1 || once(signal, 'abort') })
+    await island.until(() => signals.length === 1)
+    await goWrong()
+    await island.until(() => signals.length === 2)
+    expect(signals[0]?.reason).toMatchObject({ code: 'LEASE_ENDED', message: expect.stringMatching(/wrong changes/) })
+    reader.close()
+  })
 
   test('runs onGap again if its state was wrong', async () => {
     const { island, done, writer, reader, law, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
