@@ -2,9 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(__dirname, '..')
-const page = ['reference/LIMITS.md', 'internals/BOUNDS.md']
-  .map((name) => readFileSync(join(root, 'docs', name), 'utf8'))
-  .join('')
+const page = readFileSync(join(root, 'docs/reference/LIMITS.md'), 'utf8')
 
 /** The constants that the page names as `package:NAME`, with their rows. */
 const constants = page

@@ -84,7 +84,7 @@ export function rules(root: string): Rule[] {
       violations: matches(/@ts-expect-error\b/g),
     },
     {
-      // LIBRARY and FLAGS have the public docstrings and the texts of --help.
+      // LIBRARY and COMMANDS have the public docstrings and the texts of --help.
       name: 'the manual mentions no release before 0.14.0 and no feature level below 9',
       appliesTo: (path) => /\.md$|^deploy\//.test(path) && !PAGES_OF_THE_PAST.test(path),
       violations: (text) => matches(OF_THE_PAST)(withoutLevels(text)),

@@ -1,46 +1,63 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { COMMON_FLAGS } from '../packages/parliament/dist/command-line.js'
 import { COMMANDS } from '../packages/parliament/dist/command-list.js'
 import { libraryPage } from './library-page.js'
 
-// Writes the pages in docs/reference from the declarations in the built packages, so build first.
-// With --check it writes nothing, and fails if a page is not current.
+// Writes docs/reference/LIBRARY.md, and the blocks of help in COMMANDS.md, from the declarations in the built packages,
+// so build first. With --check it writes nothing, and fails if a page is not current.
 
 const FOLDER = new URL('../docs/reference/', import.meta.url)
 const RUN = 'npm run reference'
 /** A flag that at least so many commands declare alike is described only once. */
 const SHARED_FROM = 3
+/** A block names its commands, and each command must be in exactly one. */
+const HELP = /(<!-- help( with examples)?: (.*) -->\n)[\s\S]*?(<!-- end of help -->)/g
 
-const PAGES = { 'FLAGS.md': await flagsPage(), 'LIBRARY.md': libraryPage() }
+const textOf = (name) => readFileSync(new URL(name, FOLDER), 'utf8').replaceAll('\r\n', '\n')
+const PAGES = {
+  'COMMANDS.md': withHelp(textOf('COMMANDS.md'), await allCommands()),
+  'LIBRARY.md': `<!-- Do not edit this page: "${RUN}" writes it from the code. -->\n\n${libraryPage()}\n`,
+}
 
-for (const [name, body] of Object.entries(PAGES)) {
-  const file = new URL(name, FOLDER)
-  const text = `<!-- Do not edit this page: "${RUN}" writes it from the code. -->\n\n${body}\n`
-  if (!process.argv.includes('--check')) {
-    mkdirSync(FOLDER, { recursive: true })
-    writeFileSync(file, text)
-  } else if (!existsSync(file) || readFileSync(file, 'utf8').replaceAll('\r\n', '\n') !== text) {
+for (const [name, text] of Object.entries(PAGES)) {
+  if (!process.argv.includes('--check')) writeFileSync(new URL(name, FOLDER), text)
+  else if (textOf(name) !== text) {
     console.error(`docs/reference/${name} is not current: run "${RUN}", and commit the page.`)
     process.exitCode = 1
   }
 }
 
-async function flagsPage() {
-  const commands = await allCommands()
+function withHelp(page, commands) {
   const shared = sharedRows(commands.flatMap(flagRows))
+  const left = new Map(commands.map((command) => [nameOf(command), command]))
+  const take = (name) => {
+    const command = left.get(name)
+    if (!left.delete(name)) throw new Error(`COMMANDS.md names "${name}" twice, or there is no such command.`)
+    return command
+  }
+  const filled = page.replace(HELP, (_, begin, hasExamples, names, end) => {
+    const blocks =
+      names === 'common flags' ? commonFlags(shared) : helpOf(names.split(', ').map(take), shared, hasExamples)
+    return `${begin}\n${blocks.filter((block) => block !== '').join('\n\n')}\n\n${end}`
+  })
+  if (left.size > 0) throw new Error(`COMMANDS.md has no block of help for: ${[...left.keys()].join(', ')}.`)
+  return filled
+}
+
+function commonFlags(shared) {
   const common = Object.entries(COMMON_FLAGS).map(([name, { alias, type, describe }]) =>
     flagRow(name, { describe, kind: type === 'boolean' ? 'switch' : 'value' }, alias),
   )
   return [
-    '# Commands and flags',
-    'This page lists what `--help` says of each command. [COMMANDS](COMMANDS.md) explains [where settings come from](COMMANDS.md#settings), exit codes and output.',
-    '## Common flags',
     'Every command takes `--version`, and these:',
     table(common),
     'These mean the same in each command that lists them as common flags:',
     table(shared),
-    ...commands.flatMap((command) => section(command, shared)),
-  ].join('\n\n')
+  ]
+}
+
+function nameOf({ usage }) {
+  return usage.replace(/ [<[].*/, '')
 }
 
 /** The commands in the order of their list. The usage of one in a group begins with the name of the group. */
@@ -52,21 +69,35 @@ async function allCommands() {
   return (await Promise.all(groups)).flat()
 }
 
-function section(command, shared) {
-  const { usage, program, describe, args = {}, examples } = command
+/** Describes the commands of one section. A flag names its commands, unless all of them take it. */
+function helpOf(commands, shared, hasExamples) {
   const isShared = (row) => shared.some(({ line }) => line === row.line)
-  const own = flagRows(command).filter((row) => !isShared(row))
-  const common = flagRows(command).flatMap((row) => (isShared(row) ? [`\`--${row.name}\``] : []))
+  const rows = [...new Map(commands.flatMap(flagRows).map((row) => [row.line, row])).values()]
+  const takersOf = (row) => {
+    const takers = commands.filter((command) => flagRows(command).some(({ line }) => line === row.line))
+    return takers.length === commands.length ? '' : takers.map(nameOf).join(', ')
+  }
+  const own = rows.filter((row) => !isShared(row))
+  const labelled = own.map((row) => ({
+    line: takersOf(row) === '' ? row.line : row.line.replace(/ \|$/, ` (${takersOf(row)}) |`),
+  }))
+  const common = rows.filter(isShared)
+  const groups = [...new Set(common.map(takersOf))].sort().map((takers) => {
+    const names = common.filter((row) => takersOf(row) === takers).map(({ name }) => `\`--${name}\``)
+    return `${takers && `for ${takers}: `}${names.join(', ')}`
+  })
+  const examples = commands.flatMap(({ examples }) => examples).map(([call, what]) => `parliament ${call}  # ${what}`)
   return [
-    `## ${usage.replace(/ [<[].*/, '')}`,
-    `\`parliament ${[usage, program ?? []].flat().join(' ')}\`: ${plain(describe)}.`,
-    Object.entries(args)
-      .map(([name, what]) => `- \`${name}\`: ${plain(what)}`)
-      .join('\n'),
-    own.length === 0 ? '' : table(own),
-    common.length === 0 ? '' : `[Common flags](#common-flags): ${common.join(', ')}.`,
-    ['```sh', ...examples.map(([call, what]) => `parliament ${call}  # ${what}`), '```'].join('\n'),
-  ].filter((block) => block !== '')
+    commands.map(usageOf).join('\n'),
+    own.length === 0 ? '' : table(labelled),
+    common.length === 0 ? '' : `[Common flags](#common-flags): ${groups.join('; ')}.`.replace(': for', ' for'),
+    hasExamples ? ['```sh', ...examples, '```'].join('\n') : '',
+  ]
+}
+
+function usageOf({ usage, program = [], describe, args = {} }) {
+  const lines = Object.entries(args).map(([name, what]) => `  - \`${name}\`: ${plain(what)}`)
+  return [`- \`parliament ${[usage, program].flat().join(' ')}\`: ${plain(describe)}.`, ...lines].join('\n')
 }
 
 function flagRows({ settings, aliases = {} }) {

@@ -1,4 +1,4 @@
-/** The limits and defaults of the client library. Each is in docs/reference/LIMITS.md or docs/internals/BOUNDS.md. */
+/** The limits and defaults of the client library. docs/reference/LIMITS.md lists those that users meet. */
 import { ENVELOPE_HEAD_BYTES_MAX } from '@paxon/law'
 import { SEATS_MAX } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'

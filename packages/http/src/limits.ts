@@ -1,4 +1,4 @@
-/** The limits of the HTTP API. Each is in docs/reference/LIMITS.md or docs/internals/BOUNDS.md. */
+/** The limits of the HTTP API. docs/reference/LIMITS.md lists those that users meet. */
 
 const MIB = 1024 * 1024
 

@@ -24,7 +24,6 @@
  * Read network.ts first, then clocks.ts and peers/messenger.ts. See also:
  *
  * - docs/internals/PROTOCOL.md: "Proving the secret", "Messages on their way" and "Close codes"
- * - docs/internals/BOUNDS.md: the limits and timeouts
  * - docs/internals/README.md: the vocabulary
  *
  * This file is the entry point for Node, and browser.ts the one for browsers. It must only re-export, since a bundle

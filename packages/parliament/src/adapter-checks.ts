@@ -1,5 +1,5 @@
 import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames } from '@paxon/wire'
+import { badRequest, checkMs, nameValue, type OptionNames } from '@paxon/wire'
 
 /** Validates the arguments of an adapter, so that a mistake is reported at startup and not at the first request. */
 export function checkAdapter(
@@ -13,7 +13,9 @@ export function checkAdapter(
   checkOptionsOf(what, options, names)
   for (const name of Object.keys(names).filter((each) => each !== 'prefix')) {
     const given: unknown = Reflect.get(options, name)
-    if (given !== undefined && typeof given !== 'boolean')
+    if (given === undefined) continue
+    if (name.endsWith('Ms')) checkMs(name, given, 2 ** 31 - 1)
+    else if (typeof given !== 'boolean')
       throw badRequest(`${name} of ${what} is ${nameValue(given)}: it must be true or false.`)
   }
   const { prefix } = options

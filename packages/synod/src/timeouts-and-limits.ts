@@ -31,7 +31,7 @@ export const TIMING: Timing = {
   pageMs: 200,
 }
 
-/** Limits on how much the core buffers and sends at a time. See docs/internals/BOUNDS.md for the defaults. */
+/** Limits on how much the core buffers and sends at a time. */
 export interface Bounds {
   /** Maximum bytes of decrees in one LastVote page or one retransmitted BeginBallot. */
   readonly pageBytes: number

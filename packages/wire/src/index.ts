@@ -27,7 +27,7 @@
  * Read frame.ts first, then citizen-messages.ts and peer-frame.ts. See also:
  *
  * - docs/internals/PROTOCOL.md: what the messages mean, feature levels and close codes
- * - docs/internals/BOUNDS.md: the limits
+ * - docs/reference/LIMITS.md: the limits
  * - docs/internals/README.md: the vocabulary
  */
 

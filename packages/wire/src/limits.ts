@@ -1,4 +1,4 @@
-/** Limits of frames and of what they carry. docs/reference/LIMITS.md and docs/internals/BOUNDS.md list them. */
+/** Limits of frames and of what they carry. docs/reference/LIMITS.md lists those that users meet. */
 
 /** The maximum size of a frame between priests. */
 export const PEER_FRAME_BYTES_MAX = 16 * 1024 * 1024

@@ -1,6 +1,6 @@
 import { PEER_FRAME_BYTES_MAX } from '@paxon/wire'
 
-/** The messenger's timeouts and size limits. docs/internals/BOUNDS.md explains each. */
+/** The messenger's timeouts and size limits. */
 export interface MessengerLimits {
   /** A dial that is not answered within this time has failed. */
   readonly dialMs: number

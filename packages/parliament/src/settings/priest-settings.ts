@@ -29,7 +29,7 @@ function row<T, Up extends boolean = false>(setting: Setting<T>, uses: Uses<T, U
 
 /**
  * The settings of a priest, in the order of `--help`. The commands `priest` and `up`, `--print-config` and
- * docs/reference/FLAGS.md are made from these rows.
+ * docs/reference/COMMANDS.md are made from these rows.
  *
  * A row's `option` converts its value into options of the `Priest` class. Rows without it are handled by the command
  * itself, such as the files of secrets and certificates, which it keeps rereading.

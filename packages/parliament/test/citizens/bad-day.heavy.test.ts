@@ -209,7 +209,7 @@ for (const [month, file] of ['nightly/main', 'nightly/nest'].entries())
     expect([await soon(strikeThree(3)), written]).toEqual([0, [2, 3]])
   })
 
-story('the adapter for node-cron: a tick runs at most once', async function* ({ connect, soon }) {
+story('the adapter for node-cron: a tick runs at most once', async function* ({ connect, soon, island }) {
   async function runsOf(tick: string) {
     const citizens = times(3, () => connect())
     const asked = citizens.map((citizen) => new PaxonCoordinator(citizen).shouldRun(tick, 1_000).catch(() => false))
@@ -219,7 +219,10 @@ story('the adapter for node-cron: a tick runs at most once', async function* ({ 
   }
   expect(await soon(runsOf('first'))).toBe(1)
   yield 'the majority is lost'
-  const second = runsOf('second')
+  // node-cron skips the tick of a background task after 5 s, so a later claim would lose it for all instances.
+  const began = island.clock.now()
+  const second = await soon(runsOf('second'))
+  expect(island.clock.now() - began).toBeLessThan(5_000)
   yield 'programs are back, and the history has moved on'
   expect(await soon(Promise.all([runsOf('first'), second, runsOf('third')]))).toEqual([0, 0, 1])
 })
