@@ -23,6 +23,11 @@ export const PLANTED_BUGS = [
     name: 'stays-after-other-decree',
     edit: [PRESIDENT, "return this.resign('another decree passed than it had proposed')", '{}'],
   },
+  // A priest keeps the commit index of an earlier ballot when a later ballot announces a lower one.
+  {
+    name: 'index-of-earlier-ballot',
+    edit: [LOG, 'this.announced = { ballot, to }', 'this.announced = { ballot, to: Math.max(to, before?.to ?? 0) }'],
+  },
   // A president stays although a number has passed that it has not used yet.
   {
     name: 'stays-after-unused-number',

@@ -74,6 +74,7 @@ export class Adversary {
       { weight: 1, make: () => this.hold(chance.pick(this.channels), chance.happens(this.heldShare)) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, chance.happens(0.6) ? 1 : 0) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, 0.5) },
+      { weight: run.world.priests.length > 3 ? chance.logBetween(0.5, 6) : 0, make: (priest) => this.divide(priest) },
       { weight: chance.logBetween(0.1, 1), make: () => this.releaseAll() },
       { weight: chance.happens(0.4) ? chance.logBetween(0.3, 3) : 0, make: () => this.holdTypes() },
       {
@@ -166,6 +167,22 @@ export class Adversary {
       if (kind === 'hear itself' || (channel.priest !== priest && channel.peer !== priest)) continue
       const share = kind === 'deliver' ? linkShare : kind === 'tick' ? 0.5 : this.heldShare
       this.hold(channel, this.chance.happens(share))
+    }
+  }
+
+  /**
+   * Lets this priest work with a bare majority or with just too few, and holds every other link. Among more than three
+   * priests, links that are held one by one rarely do that. The others then wake no president, and use up no steps.
+   */
+  private divide(priest: Priest): void {
+    const { chance } = this
+    const { priests } = this.run.world
+    const side = new Set([priest])
+    const size = Math.floor(priests.length / 2) + (chance.happens(0.75) ? 1 : 0)
+    while (side.size < size) side.add(chance.pick(priests))
+    for (const channel of this.channels) {
+      const isInside = side.has(channel.priest) && side.has(channel.peer)
+      if (channel.kind === 'deliver' || isInside) this.hold(channel, !isInside)
     }
   }
 

@@ -16,7 +16,7 @@ export class Disturbances {
   private readonly togetherShare: number
   /** The share of disturbances that hit the priest that has last reached a turning point. */
   private readonly aimedShare: number
-  /** The probability that a request follows at once when a president has done some work or was disturbed. */
+  /** The probability that a request follows at once when a priest has done some work or was disturbed. */
   private readonly probeShare: number
   /** The share of writes that all have the same bytes. */
   private readonly anonymousShare: number
@@ -105,11 +105,16 @@ export class Disturbances {
     }
   }
 
-  /** A president may be wrong for a single step, so some runs ask it for reads and writes all the time. */
+  /**
+   * A priest may be wrong for a single step, so some runs ask it for reads and writes all the time: a president for each
+   * kind, and a follower for a read that it forwards with its vouch.
+   */
   probe({ role, index }: Priest): void {
     const { run, chance } = this
-    if (role !== 'president' || !chance.happens(this.probeShare)) return
-    if (chance.happens(0.6)) run.act('inquire', index)
+    if (!chance.happens(this.probeShare)) return
+    if (role !== 'president') {
+      if (chance.happens(0.3)) run.act(role === 'candidate' ? 'inquire' : 'forward', index)
+    } else if (chance.happens(0.6)) run.act('inquire', index, index, chance.below(3))
     else run.act('petition', index, index, this.drawWrites())
   }
 

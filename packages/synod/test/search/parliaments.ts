@@ -9,9 +9,13 @@ export interface Kind {
   readonly hasRollChanges: boolean
 }
 
-/** The kinds of parliament. Most bugs show soonest among three priests. */
+/**
+ * The kinds of parliament. Most bugs show soonest among three priests, but only among five can two majorities share a single priest
+ * that neither president is, or two priests miss a whole ballot together.
+ */
 export const KINDS: readonly Kind[] = [
-  { weight: 8, priests: [3], hasLedgerFaults: false, hasRollChanges: false },
+  { weight: 7, priests: [3], hasLedgerFaults: false, hasRollChanges: false },
+  { weight: 4, priests: [5], hasLedgerFaults: false, hasRollChanges: false },
   { weight: 4, priests: [3], hasLedgerFaults: true, hasRollChanges: false },
   { weight: 2, priests: [4, 5, 5], hasLedgerFaults: true, hasRollChanges: false },
   { weight: 4, priests: [2, 3, 3], hasLedgerFaults: false, hasRollChanges: true },

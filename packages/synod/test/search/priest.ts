@@ -16,6 +16,7 @@ import {
 } from '../../src/index.js'
 import { MemoryLedger } from '../support/memory-ledger.js'
 import type { Watcher } from '../support/watcher.js'
+import { Grounds } from './grounds.js'
 import type { Guarantees, Moment } from './guarantees.js'
 import { type Setup, speaksAsVoter } from './schedule.js'
 
@@ -70,11 +71,13 @@ export class Priest {
   /** A decree that a peer has asked for and the ledger has lost. The core hears of it after the current step. */
   private unreadable: number | null = null
   private readonly world: Surroundings
+  private readonly grounds: Grounds
 
   constructor(world: Surroundings, index: number, name: Name, birth: Birth) {
     this.world = world
     this.index = index
     this.name = name
+    this.grounds = new Grounds(name)
     this.ledger = new MemoryLedger(birth)
     this.latestLevel = world.setup.latestLevel
     ;[this.core, this.law] = this.open()
@@ -231,6 +234,7 @@ export class Priest {
         throw new Error(`ORDER: ${this.name} is given decree ${number} out of order`)
       world.watcher.tookAsPassed(core.me, number, decree)
     }
+    this.grounds.stepped(event, effects)
     world.guarantees.stepped(core, effects)
     for (const { event } of effects.notices) {
       if (event === 'stood') this.role = 'candidate'

@@ -8,7 +8,7 @@ import { reportOf } from './story.js'
 
 const SEED = 1
 /** They take about 30 s. `npm run search` makes more, from fresh seeds. */
-const RUNS = 3_500
+const RUNS = 3_000
 
 afterEach(() => jest.restoreAllMocks())
 

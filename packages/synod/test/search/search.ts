@@ -12,8 +12,11 @@ import { RareSituations } from './rare-situations.js'
 import { type Failure, Run } from './run.js'
 import { reportSituations } from './situations.js'
 
-/** How many steps the adversary takes in a run from the founding. A run that goes on from another takes fewer. */
-const STEPS = 300
+/**
+ * How many steps the adversary takes for each priest, in a run from the founding. A run that goes on from another takes
+ * fewer.
+ */
+const STEPS = 100
 /** The share of runs that go on from a rare situation. */
 const GUIDED_SHARE = 0.8
 /** The shares of runs that end with the check of I1 to I7, and with that of progress. Both are costly. */
@@ -59,7 +62,8 @@ export class Search {
         if (!seen.has(situation)) kind.rare.note(situation, schedule)
         seen.add(situation)
       })
-      new Adversary(run, chance).play(start === null ? STEPS : chance.logBetween(STEPS / 10, STEPS))
+      const steps = STEPS * Math.max(3, run.world.priests.length)
+      new Adversary(run, chance).play(start === null ? steps : chance.logBetween(steps / 10, steps))
       run.world.onStep = null
       if (chance.happens(CHECKED_SHARE)) run.act('check', 0)
       if (chance.happens(CALM_SHARE)) run.act('calm', chance.pick(run.world.priests).index, 0, chance.below(3))

@@ -3,13 +3,14 @@ import type { Priest } from './priest.js'
 import type { World } from './world.js'
 
 /**
- * Reports two situations for each step of a core, as hashes: the kind of that step, and how the priests stand to each
- * other. Both leave out names and numbers, so that many runs share them and a rare one stands out. Whole states would
- * all be rare.
+ * Reports three situations for each step of a core, as hashes: the kind of that step, how the priests stand to each
+ * other, and how the core's counters compare. All leave out names and numbers, so that many runs share them and a rare
+ * one stands out. Whole states would all be rare.
  */
 export function reportSituations(world: World, report: (situation: number) => void): void {
   world.onStep = (priest, event) => {
     const before = causeOf(world, priest, event)
+    if (event.type === 'Received') report(countersOf(priest, event.message))
     return (effects) => {
       report(withEffects(before, effects))
       report(standingOf(world))
@@ -41,6 +42,28 @@ function shapeOf(message: Message, { core }: Priest): number {
   const end = message.to ?? Math.max(0, ...runs.map(lastOf))
   const reported = runs.reduce((sum, { decrees }) => sum + decrees.length, 0)
   return mix(mix(0, message.to !== null), reported < end - Math.max(message.from - 1, message.passedTo))
+}
+
+/**
+ * How the decree numbers and the ballots that a core remembers compare with each other and with those of a message.
+ * Each branch on them is taken alike in one such situation.
+ */
+function countersOf({ core }: Priest, message: Message): number {
+  const { announced } = Reflect.get(core, 'log') as { announced: { ballot: Ballot; to: number } | null }
+  const told =
+    'upTo' in message
+      ? message.upTo
+      : 'passedTo' in message
+        ? message.passedTo
+        : 'from' in message
+          ? message.from
+          : core.passedTo
+  const numbers = [told, core.passedTo, core.knownTo, announced?.to ?? 0]
+  const ballots = ['ballot' in message ? message.ballot : null, core.nextBal, announced?.ballot ?? null]
+  let hash = codeOf(message.type)
+  for (const one of numbers) hash = mix(hash, numbers.filter((other) => other < one).length)
+  for (const one of ballots) hash = mix(hash, ballots.filter((other) => order(other, one) < 0).length)
+  return hash
 }
 
 /** How far a change of the roll has come: in the priest's law, and in the decrees that it knows to have passed. */
