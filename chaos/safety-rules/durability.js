@@ -42,8 +42,18 @@ export const DURABILITY = [
   },
   {
     name: 'damage-behind-spoilt-seal',
-    edit: [`${LEDGER}/opening/torn-write.ts`, 'sameLink(left, link) || sameLink(left, pending.before)', 'true'],
+    edit: [`${LEDGER}/opening/torn-write.ts`, 'endsTorn || sameLink(left, pending.before)', 'true'],
     test: [`${OPENING_TESTS}/spoilt-blocks.heavy.test.ts`, 'a spoilt seal excuses no damage'],
+  },
+  {
+    name: 'flipped-bit-behind-spoilt-seal',
+    edit: [`${LEDGER}/opening/torn-write.ts`, ' && mayBeTorn(page, offset)', ''],
+    test: [`${OPENING_TESTS}/spoilt-blocks.heavy.test.ts`, 'if the batch has only a flipped bit'],
+  },
+  {
+    name: 'value-taken-for-batch',
+    edit: [`${LEDGER}/opening/salvage.ts`, 'plainFrom ?? end', '0'],
+    test: [`${OPENING_TESTS}/salvage.test.ts`, 'nor if one bad block takes two heads'],
   },
   pastFault('lost-newest-page'),
   {

@@ -146,16 +146,26 @@ const UNREADABLE = 0x55
  * Reads a part of a file. Where the disk cannot read all of it, small pieces are read one by one, so that only the bad
  * sectors are lost.
  */
-export function readSkippingBadSectors(disk: Disk, path: string, offset: number, length: number): Buffer {
+export const readSkippingBadSectors = (...read: Parameters<typeof readWithGaps>): Buffer => readWithGaps(...read).bytes
+
+/** Like {@link readSkippingBadSectors}. `unreadTo` is where in `bytes` the last unread piece ends; 0 if there is none. */
+export function readWithGaps(
+  disk: Disk,
+  path: string,
+  offset: number,
+  length: number,
+): { bytes: Buffer; unreadTo: number } {
   const whole = readOnce(disk, path, offset, length)
-  if (whole !== null) return whole
+  if (whole !== null) return { bytes: whole, unreadTo: 0 }
   const bytes = Buffer.alloc(Math.max(0, Math.min(length, disk.size(path) - offset)), UNREADABLE)
-  for (let at = 0, unreadable = 0; at < bytes.length && unreadable < UNREADABLE_MAX; at += RETRY_BYTES) {
-    const piece = readOnce(disk, path, offset + at, Math.min(RETRY_BYTES, bytes.length - at))
-    if (piece === null) unreadable += 1
+  let unreadTo = 0
+  for (let at = 0, unreadable = 0; at < bytes.length; at += RETRY_BYTES) {
+    const end = Math.min(at + RETRY_BYTES, bytes.length)
+    const piece = unreadable < UNREADABLE_MAX ? readOnce(disk, path, offset + at, end - at) : null
+    if (piece === null) [unreadable, unreadTo] = [unreadable + 1, end]
     else bytes.set(piece, at)
   }
-  return bytes
+  return { bytes, unreadTo }
 }
 
 export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)

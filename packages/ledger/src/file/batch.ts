@@ -25,7 +25,7 @@ export const SECTOR_BYTES = 512
  * Fills the last sector of a batch. It is not zero, so that a sector that was written differs from one that never was.
  */
 export const PADDING = 0xff
-const HEAD_BYTES = 64
+export const HEAD_BYTES = 64
 
 /** The length of a chain hash in hex digits. */
 const CHAIN_BYTES = 32

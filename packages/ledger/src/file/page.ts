@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { Identity } from '@paxon/synod'
-import { CHAIN_START, type ChainLink, SECTOR_BYTES } from './batch.js'
+import { batchHeadAt, CHAIN_START, type ChainLink, SECTOR_BYTES } from './batch.js'
 import {
   asInteger,
   asObject,
@@ -154,6 +154,11 @@ export interface Seal extends ChainLink {
 interface StoredSeal extends Seal {
   /** The CRC-32 of the copy of the tail; null in a format that has no such copy. */
   readonly tail: number | null
+  /**
+   * From this offset up to `end`, each sector that begins with a batch's head is a real batch, and no stored value.
+   * Null in a format that does not record this.
+   */
+  readonly plainFrom: number | null
 }
 
 /**
@@ -166,9 +171,11 @@ interface StoredSeal extends Seal {
 export class SealEncoder {
   private readonly block = Buffer.alloc(BLOCK_BYTES)
   private readonly copiesTail: boolean
+  private plainFrom: number
 
-  constructor({ copiesTail }: Layout) {
+  constructor({ copiesTail, bodyFrom }: Layout) {
     this.copiesTail = copiesTail
+    this.plainFrom = bodyFrom
   }
 
   /** Returns what to write at {@link sealOffset}. It is valid until the next call. @param bytes the seal's batch */
@@ -180,8 +187,16 @@ export class SealEncoder {
     bytes.copy(tail, tail.length - added, bytes.length - added)
     // Produces the same text as `JSON.stringify`, in a quarter of the time.
     const head = `{"batch":${batch},"chain":"${chain}","from":${from},"end":${end},"zeros":${zeros},"boot":${JSON.stringify(boot)}`
-    block.fill(0, writeFrame(block, 0, copiesTail ? `${head},"tail":${crc32(tail)}}` : `${head}}`), SECTOR_BYTES)
+    const more = copiesTail ? `,"tail":${crc32(tail)},"plainFrom":${this.plainFromAfter(bytes, end)}` : ''
+    block.fill(0, writeFrame(block, 0, `${head}${more}}`), SECTOR_BYTES)
     return block.subarray(0, SECTOR_BYTES + tail.length)
+  }
+
+  /** Moves `plainFrom` behind each imitation of a batch's head in `bytes`, which end at `end` in the page. */
+  private plainFromAfter(bytes: Buffer, end: number): number {
+    for (let at = SECTOR_BYTES; at < bytes.length; at += SECTOR_BYTES)
+      if (batchHeadAt(bytes, at) !== null) this.plainFrom = end - bytes.length + at + SECTOR_BYTES
+    return this.plainFrom
   }
 }
 
@@ -239,6 +254,7 @@ export function readSeal(page: Buffer, offset: number): StoredSeal | null {
       zeros: asInteger(json.zeros, 0),
       boot: orNull(json.boot, asString),
       tail: json.tail === undefined ? null : asInteger(json.tail, 0),
+      plainFrom: json.plainFrom === undefined ? null : asInteger(json.plainFrom, SEALS_END),
     }
   })
 }

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 import { LATEST_LEVEL } from '@paxon/law'
 import { type DurableState, emptyDurableState } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asErrno, type Disk, isFileError, readOrNull, readSkippingBadSectors } from '../disk/disk.js'
+import { asErrno, type Disk, isFileError, readOrNull, readSkippingBadSectors, readWithGaps } from '../disk/disk.js'
 import { type Batch, batchAt, isAllZeros, nextLink, sameLink } from '../file/batch.js'
 import { readCheckpoint } from '../file/checkpoint.js'
 import { nullIfMalformed } from '../file/checksummed-frame.js'
@@ -110,15 +110,16 @@ function scanPlace(scan: PageScanner, disk: Disk, folder: string, pages: readonl
   const isFollowed = following?.page === page + 1 && following.header !== null
   // If the next page is lost, we may rewrite this page from the bytes read here. In that case read it whole or not at
   // all: rewriting it with bad sectors skipped would make a transient read error permanent.
-  const read = isLast || isFollowed ? readSkippingBadSectors : readOrNull
-  const bytes = header && read(disk, `${folder}/${pageName(page)}`, 0, size)
+  const read = (path: string) =>
+    isLast || isFollowed ? readWithGaps(disk, path, 0, size) : { bytes: readOrNull(disk, path, 0, size), unreadTo: 0 }
+  const { bytes, unreadTo } = header === null ? { bytes: null, unreadTo: 0 } : read(`${folder}/${pageName(page)}`)
   if (header === null || bytes === null || !hasIntactCheckpoint(header, bytes)) {
     scan.unreadable(page, isLast, refusal === null ? DAMAGED : `it cannot be read (${refusal})`)
   } else if (isLast) {
-    scan.lastPage(header, bytes, (seal) => isFailedSyncNoted(disk, folder, header, seal))
+    scan.lastPage(header, bytes, unreadTo, (seal) => isFailedSyncNoted(disk, folder, header, seal))
   } else {
     const next = pages.slice(place + 1).find((other) => other.header !== null)
-    scan.page(header, bytes, next?.header ?? null, isFollowed)
+    scan.page(header, bytes, unreadTo, next?.header ?? null, isFollowed)
   }
 }
 
@@ -163,18 +164,21 @@ class PageScanner {
    * Replays a page other than the last. Afterwards, decrees above `state.writtenTo` are dropped from the index: if the
    * page is damaged, a lost record may have replaced them.
    *
+   * @param unreadTo see {@link readWithGaps}
    * @param next the header of the next page that has an intact one
    * @param isFollowed whether `next` belongs to the very next page. If not, this page's last batch may never have been
    * synced here, but only as a copy in the lost page (simulation seed 10407363)
    */
-  page(header: Header, bytes: Buffer, next: Header | null, isFollowed: boolean): void {
+  page(header: Header, bytes: Buffer, unreadTo: number, next: Header | null, isFollowed: boolean): void {
     // Do not replay a batch that was written but never got its seal (commit record). Normally the next page's header
     // names the last valid batch. If that page is lost, use this page's own seals (simulation seed 10453253).
     const upTo = Math.min(
       next?.before.batch ?? Number.POSITIVE_INFINITY,
       isFollowed ? Number.POSITIVE_INFINITY : sealedTo(bytes),
     )
-    const { pending, link, offset } = this.readBatches(header, bytes, upTo)
+    // A mended page is rewritten, which would destroy the batches that the disk has failed to read only this time.
+    const mendedFrom = unreadTo === 0 || isWholeIfMended(header, bytes, upTo) ? mendTail(bytes) : null
+    const { pending, link, offset } = this.readBatches(header, bytes, upTo, mendedFrom)
     if (pending !== null) {
       this.apply(pending)
       // The next page is lost, so is our last batch durable? It is if another batch follows, since a batch is written
@@ -191,13 +195,13 @@ class PageScanner {
     if (link.batch === next.before.batch) this.index.forget(header.page)
   }
 
-  lastPage(header: Header, bytes: Buffer, isFailedSyncNoted: (seal: Seal) => boolean): void {
+  lastPage(header: Header, bytes: Buffer, unreadTo: number, isFailedSyncNoted: (seal: Seal) => boolean): void {
     const seals = sealsOf(bytes)
-    const read = this.readBatches(header, bytes, seals?.newest.batch ?? Number.POSITIVE_INFINITY)
+    const read = this.readBatches(header, bytes, seals?.newest.batch ?? Number.POSITIVE_INFINITY, mendTail(bytes))
     const where = `${pageName(header.page)} at ${read.offset}`
     this.verdict =
       seals === null
-        ? judgeWithoutSeal(header, bytes, read, this.bootId, where)
+        ? judgeWithoutSeal(header, bytes, read, unreadTo, this.bootId, where)
         : judgeLastPage(bytes, read, seals, this.bootId, where, isFailedSyncNoted)
     if (this.verdict.last === null) {
       if (read.pending !== null) this.apply(read.pending)
@@ -225,14 +229,14 @@ class PageScanner {
   /**
    * Reads the checkpoint and the batches up to number `upTo`. Applies all but the last batch, which is returned as
    * `pending`.
+   * @param mendedFrom the result of {@link mendTail}
    */
-  private readBatches(header: Header, bytes: Buffer, upTo: number): BatchesRead {
+  private readBatches(header: Header, bytes: Buffer, upTo: number, mendedFrom: number | null): BatchesRead {
     if (this.isFirst && header.before.batch > 0 && header.page !== this.kept?.page)
       this.damaged.push(`${pageName(header.page)}: the pages before it are missing`)
     this.isFirst = false
     const { bodyFrom } = layoutOf(header.format)
     const bodyEnd = batchesFrom(header)
-    const mendedFrom = mendTail(bytes)
     const { state, runs } = readCheckpoint(bytes.subarray(bodyFrom, bodyEnd))
     this.state = state
     if (header.page === this.kept?.page) this.votesFrom = Math.max(this.kept.from, lastNumberIn(state) + 1)
@@ -261,6 +265,18 @@ class PageScanner {
     this.onBatch(pending.batch, pending.page, pending.offset)
     applyBatch(this.state, this.index, pending.batch, pending.page, pending.offset)
   }
+}
+
+/** Whether the seals' copies would make all batches up to number `upTo` readable. Leaves `page` as it is. */
+function isWholeIfMended(header: Header, page: Buffer, upTo: number): boolean {
+  const mended = Buffer.from(page)
+  mendTail(mended)
+  for (let number = header.before.batch + 1, offset = batchesFrom(header); number <= upTo; number++) {
+    const batch = batchAt(mended, offset, number)
+    if (batch === null) return false
+    offset += batch.bytes.length
+  }
+  return true
 }
 
 /** Returns the highest decree number that the priest has voted for or learnt. */

@@ -1,5 +1,13 @@
 import { compareBallots, type LedgerRecord } from '@paxon/synod'
-import { type BatchHead, batchAt, batchHeadAt, roundUpToSector, SECTOR_BYTES } from '../file/batch.js'
+import {
+  type BatchHead,
+  batchAt,
+  batchHeadAt,
+  HEAD_BYTES,
+  PADDING,
+  roundUpToSector,
+  SECTOR_BYTES,
+} from '../file/batch.js'
 import { readCheckpoint } from '../file/checkpoint.js'
 import { frameAt } from '../file/checksummed-frame.js'
 import { layoutOf, mendTail, readHeader, readSeal, SEALS_END, sealOffset } from '../file/page.js'
@@ -16,17 +24,16 @@ export class Salvage {
   addPage(page: Buffer): void {
     mendTail(page)
     const header = readHeader(page)
-    const start = header === null ? guessStart(page) : { number: header.before.batch, end: batchesFrom(header) }
-    if (start === null) return
+    const start = header && { number: header.before.batch, end: batchesFrom(header) }
     const isIntact = header !== null && hasIntactCheckpoint(header, page)
-    const checkpoint = isIntact ? readCheckpoint(page.subarray(layoutOf(header.format).bodyFrom, start.end)) : null
-    const { extents, isComplete } = findBatches(page, start)
-    const batches = extents.map(({ from, number }) => batchAt(page, from, number))
+    const checkpoint = isIntact ? readCheckpoint(page.subarray(layoutOf(header.format).bodyFrom, start?.end)) : null
+    const { heads, isComplete } = findBatches(page, start)
+    const batches = heads.map(({ from, number }) => batchAt(page, from, number))
     if (isComplete && checkpoint !== null && !batches.includes(null)) return
     this.open.clear()
     for (const { from, to, value } of checkpoint?.state.entries.within() ?? [])
       for (let number = from; number <= to; number++) this.add({ number, ...value, passed: value.ballot === null })
-    let last = start.number
+    let last = start?.number
     for (const batch of batches) {
       if (batch === null) continue
       // A lost record may have replaced an open vote. So such a vote stays, but no later record shows that it passed.
@@ -64,78 +71,56 @@ export class Salvage {
   }
 }
 
-/** Where a batch lies, whether or not its records are intact. */
-type Extent = Pick<BatchHead, 'number' | 'from' | 'end'>
-/** The place after a batch. */
-type Edge = Pick<Extent, 'number' | 'end'>
+/** The number of a batch, and where it ends. */
+type Edge = Pick<BatchHead, 'number' | 'end'>
 
 /**
- * Locates a page's batches. Each head says where the next begins, so only a lost head makes a search necessary. But a
- * stored value can look like a batch. So what the search finds must fit between the batches that lead on from the
- * checkpoint and those that lead up to the seal.
+ * Locates a page's batches, whether or not their records are intact. Each head says where the next begins. A stored
+ * value can look like a batch, so after a lost head only a place counts that cannot lie within a value.
  *
- * @param start where the checkpoint ends
+ * @param start where the checkpoint ends; null if the header is lost
  * @returns `isComplete`: whether the page has both seals, and the heads lead up to the newer one
  */
-function findBatches(page: Buffer, start: Edge): { extents: Extent[]; isComplete: boolean } {
+function findBatches(page: Buffer, start: Edge | null): { heads: BatchHead[]; isComplete: boolean } {
   const seals = [0, 1].flatMap((slot) => readSeal(page, sealOffset(slot)) ?? [])
-  const sealed = seals.map(({ batch, from, end }) => ({ number: batch, from, end })).sort((a, b) => a.number - b.number)
-  const front = followHeads(page, start)
-  const known = front.at(-1) ?? start
-  const newest = sealed.at(-1)
-  if (newest === undefined || newest.number <= known.number) return { extents: front, isComplete: seals.length === 2 }
-
-  const heads: Extent[] = []
-  for (let from = known.end + SECTOR_BYTES; from < Math.min(newest.from, page.length); from += SECTOR_BYTES) {
-    const head = batchHeadAt(page, from)
-    // The batch after `known` has lost its head, so whatever else has its number is an imitation.
-    if (head !== null && head.number > known.number + 1) heads.push(head)
+  const afterLost = (at: number): number | null => {
+    let next = Math.min(...seals.flatMap(({ from, end }) => [from, end]).filter((edge) => edge > at))
+    for (const { plainFrom, end } of seals)
+      for (let from = Math.max(at + SECTOR_BYTES, plainFrom ?? end); from < Math.min(end, next); from += SECTOR_BYTES)
+        if (batchHeadAt(page, from) !== null) next = from
+    return next < page.length ? next : null
   }
-  const back = leadingUpTo(newest, [...sealed, ...heads])
-  const [next = newest] = back
-  const between = outermost(heads.filter(({ from }) => from < next.from))
-  const fits = [...between, next].every((extent, place) => canFollow(between[place - 1] ?? known, extent))
-  return { extents: [...front, ...(fits ? between : []), ...back, ...followHeads(page, newest)], isComplete: false }
-}
-
-/** Finds the first batch of a page without a header. It skips whole frames, so as not to look into the checkpoint's. */
-function guessStart(page: Buffer): Edge | null {
-  for (let at = SEALS_END; at < page.length; at = frameAt(page, at, page.length)?.end ?? roundUpToSector(at + 1)) {
-    const head = batchHeadAt(page, at)
-    if (head !== null) return { number: head.number - 1, end: at }
+  const heads: BatchHead[] = []
+  let isUnbroken = start !== null
+  let at = start?.end ?? afterFrames(page, SEALS_END) ?? afterLost(SEALS_END)
+  while (at !== null) {
+    const [head, last] = [batchHeadAt(page, at), heads.at(-1) ?? start]
+    if (head !== null && (last === null || canFollow(last, head))) {
+      heads.push(head)
+      at = head.end
+    } else {
+      if (seals.some(({ end }) => end > (last?.end ?? 0))) isUnbroken = false
+      at = afterFrames(page, at + HEAD_BYTES) ?? afterLost(at)
+    }
   }
-  return null
+  return { heads, isComplete: isUnbroken && seals.length === 2 }
 }
 
-/** Returns the batches that follow `start` without a gap. */
-function followHeads(page: Buffer, start: Edge): Extent[] {
-  const extents: Extent[] = []
-  for (let last = start; ; ) {
-    const head = batchHeadAt(page, last.end)
-    if (head?.number !== last.number + 1) return extents
-    extents.push(head)
-    last = head
+/** Returns where the next batch begins, if only intact frames and their padding lie between `from` and there. */
+function afterFrames(page: Buffer, from: number): number | null {
+  // Erased flash memory reads as padding.
+  if (page[from - (from % SECTOR_BYTES)] === PADDING) return null
+  let at = from
+  for (let frame = frameAt(page, at, page.length); frame !== null; frame = frameAt(page, at, page.length)) {
+    if (batchHeadAt(page, at) !== null) return at
+    at = frame.end
   }
+  const padding = page.subarray(at, roundUpToSector(at))
+  return padding.length > 0 && padding.every((byte) => byte === PADDING) ? roundUpToSector(at) : null
 }
 
-/** Returns the longest run of batches that ends with `last`. Of two candidates for one place, the first wins. */
-function leadingUpTo(last: Extent, candidates: readonly Extent[]): Extent[] {
-  const byEnd = new Map(candidates.toReversed().map((extent) => [`${extent.number} ${extent.end}`, extent]))
-  const run: Extent[] = []
-  for (let next: Extent | undefined = last; next !== undefined; next = byEnd.get(`${next.number - 1} ${next.from}`))
-    run.push(next)
-  return run.reverse()
-}
-
-/** Leaves out the heads that lie within an earlier batch. */
-function outermost(heads: readonly Extent[]): Extent[] {
-  const kept: Extent[] = []
-  for (const head of heads) if (head.from >= (kept.at(-1)?.end ?? 0)) kept.push(head)
-  return kept
-}
-
-/** Whether there is room between two batches exactly if numbers are missing between them. */
-function canFollow(before: Edge, { number, from }: Extent): boolean {
+/** Whether the room between two batches fits the numbers that are missing between them. */
+function canFollow(before: Edge, { number, from }: BatchHead): boolean {
   const [lost, room] = [number - before.number - 1, from - before.end]
-  return lost === 0 ? room === 0 : lost > 0 && room > 0
+  return lost === 0 ? room === 0 : lost > 0 && room >= lost * SECTOR_BYTES
 }

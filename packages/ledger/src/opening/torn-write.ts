@@ -1,7 +1,15 @@
 import { type Disk, errorCode, readSkippingBadSectors, writeAll } from '../disk/disk.js'
-import { type Batch, type ChainLink, SECTOR_BYTES, sameLink, zeroSectors } from '../file/batch.js'
+import {
+  type Batch,
+  batchHeadAt,
+  type ChainLink,
+  HEAD_BYTES,
+  SECTOR_BYTES,
+  sameLink,
+  zeroSectors,
+} from '../file/batch.js'
 import { writeFrame } from '../file/checksummed-frame.js'
-import { type Header, layoutOf, readSeal, type Seal, sealOffset } from '../file/page.js'
+import { BLOCK_BYTES, type Header, layoutOf, readSeal, type Seal, sealOffset } from '../file/page.js'
 
 /**
  * Distinguishes a torn write from damage in the last page of a ledger.
@@ -96,11 +104,14 @@ export function judgeLastPage(
  * Like {@link judgeLastPage}, for a page that lacks an intact pair of seals. That is damage, unless a power loss has
  * spoilt the block of the seal that was being written. The other seal then names the last batch that must be intact. If
  * the batch after it is intact too, it counts, since its seal may have been synced and spoilt later.
+ *
+ * @param unreadTo where the last part of the page ends that the disk could not read
  */
 export function judgeWithoutSeal(
   { format }: Header,
   page: Buffer,
-  { pending, link }: BatchesRead,
+  { pending, link, offset }: BatchesRead,
+  unreadTo: number,
   bootId: string | null,
   where: string,
 ): Verdict {
@@ -111,16 +122,33 @@ export function judgeWithoutSeal(
     isOfOtherBoot(left, bootId) &&
     isSpoilt(page, sealOffset(left.batch + 1))
   if (!wasSpoilt || pending === null) return inDoubt(where, 'a seal is damaged')
-  if (sameLink(left, link) || sameLink(left, pending.before)) return { doubt: null, last: pending }
+  // What the disk could not read may be an intact, synced batch.
+  const endsTorn = sameLink(left, link) && unreadTo <= offset && mayBeTorn(page, offset)
+  if (endsTorn || sameLink(left, pending.before)) return { doubt: null, last: pending }
   return inDoubt(where, 'a seal and a batch are damaged')
 }
 
 const SEAL_FIELDS = ['"batch"', '"chain"', '"zeros"', '"boot"']
+const HEAD_FIELDS = ['"batch"', '"bytes"']
 
 /** Whether nothing is left of the seal at `offset`. A few flipped bits are damage, and no sign of a power loss. */
 function isSpoilt(page: Buffer, offset: number): boolean {
   const sector = page.subarray(offset, offset + SECTOR_BYTES)
   return !SEAL_FIELDS.some((field) => sector.includes(field))
+}
+
+/**
+ * Whether a power loss explains that there is no intact batch at `from`. It leaves unwritten sectors, or noise in whole
+ * blocks. A batch that has neither was written completely, and may have been synced.
+ */
+function mayBeTorn(page: Buffer, from: number): boolean {
+  const head = batchHeadAt(page, from)
+  if (head === null) return !HEAD_FIELDS.some((field) => page.subarray(from, from + HEAD_BYTES).includes(field))
+  if (zeroSectors(page.subarray(from, head.end)) > 0) return true
+  // The block with the head is no noise, nor is one that ends with zeros.
+  for (let at = from - (from % BLOCK_BYTES) + BLOCK_BYTES; at < head.end; at += BLOCK_BYTES)
+    if (zeroSectors(page.subarray(at, at + BLOCK_BYTES)) === 0) return true
+  return false
 }
 
 const isOfOtherBoot = ({ boot }: Seal, bootId: string | null): boolean =>

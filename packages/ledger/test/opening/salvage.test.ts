@@ -1,9 +1,9 @@
 import { LIVE_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
 import { BatchBuilder, SECTOR_BYTES } from '../../src/file/batch.js'
-import { layoutOf, sealOffset } from '../../src/file/page.js'
+import { BLOCK_BYTES, layoutOf, SEALS_END, sealOffset } from '../../src/file/page.js'
 import { salvageDecrees } from '../../src/index.js'
-import { ballot, FOLDER, learnt, Machine, passedTo, textOf, voted } from '../kit.js'
+import { ballot, FOLDER, learnt, Machine, PAGES, passedTo, textOf, voted } from '../kit.js'
 
 /** What `refound` gets out of a damaged page. */
 
@@ -23,7 +23,19 @@ describe.each([LIVE_LEVEL, WHOLE_BLOCKS_LEVEL])('in format %i', (format) => {
       salvageDecrees(machine.disk, FOLDER)
         .map(({ decree, passed }) => `${textOf(decree).slice(0, 4)}${passed ? '' : '?'}`)
         .join(' ')
-    return { machine, flip, flipIn, loseHead: (batch: number) => flipIn(`{"batch":${batch},"bytes"`), salvaged }
+    const zeroBlockOf = (text: string) => {
+      const at = machine.bytes(2).indexOf(text, layoutOf(format).bodyFrom)
+      const from = at - (at % BLOCK_BYTES)
+      machine.replace(2, machine.bytes(2).fill(0, from, from + BLOCK_BYTES))
+    }
+    return {
+      machine,
+      flip,
+      flipIn,
+      zeroBlockOf,
+      loseHead: (batch: number) => flipIn(`{"batch":${batch},"bytes"`),
+      salvaged,
+    }
   }
   const seven = () => written(...[2, 3, 4, 5, 6, 7, 8].map((n) => [voted(1, n, `<${n}>`), passedTo(n)]))
 
@@ -70,17 +82,17 @@ describe.each([LIVE_LEVEL, WHOLE_BLOCKS_LEVEL])('in format %i', (format) => {
   })
 
   /** A vote that is the only record of its batch, and ends with a whole batch at the start of a sector. */
-  function imitating(number: number, after: number): LedgerRecord {
+  function imitating(number: number, after: number, at = SECTOR_BYTES): LedgerRecord {
     const built = (record: LedgerRecord) => {
       const builder = new BatchBuilder()
       builder.add(record)
       return builder.build(number, format).bytes
     }
     const fake = built(learnt(9, 'fake'))
-    for (let before = 0; ; before++) {
+    for (let before = at - SECTOR_BYTES; ; before++) {
       const decrees = [Buffer.concat([Buffer.alloc(before, '.'), fake, Buffer.alloc(after, '.')])]
       const record: LedgerRecord = { type: 'Voted', ballot: ballot(1), from: 3, decrees }
-      if (built(record).indexOf(fake) === SECTOR_BYTES) return record
+      if (built(record).indexOf(fake) === at) return record
     }
   }
 
@@ -92,4 +104,38 @@ describe.each([LIVE_LEVEL, WHOLE_BLOCKS_LEVEL])('in format %i', (format) => {
       expect(salvaged()).toBe('<2> <4>')
     },
   )
+
+  test('nor if one bad block takes two heads', () => {
+    const { zeroBlockOf, salvaged } = written([learnt(2, '<2>')], [imitating(3, 0, BLOCK_BYTES)], [learnt(4, '<4>')])
+    zeroBlockOf('<2>')
+    // Only a seal of the newer format says where a search is safe.
+    expect(salvaged()).toBe(format < WHOLE_BLOCKS_LEVEL ? '' : '<4>')
+  })
+
+  test('nor if it lies in a damaged checkpoint of a page without a header', () => {
+    const machine = new Machine(1, 64 * 1024)
+    const ledger = machine.open()
+    const builder = new BatchBuilder()
+    builder.add(learnt(9, 'fake'))
+    // Each copy lies one byte further in its sector, so one of them begins a sector.
+    const copy = Buffer.concat([builder.build(3, format).bytes, Buffer.from('.')])
+    machine.write(ledger, { type: 'Voted', ballot: ballot(1), from: 1, decrees: [Buffer.alloc(512 * 513, copy)] })
+    ledger.raiseFormat(format)
+    machine.write(ledger, learnt(2, '<2>'))
+    const page = machine.disk.list(PAGES)?.filter((name) => name.endsWith('.page')).length ?? 0
+    machine.replace(
+      page,
+      machine
+        .bytes(page)
+        .fill(0, 0, BLOCK_BYTES)
+        .fill(0, SEALS_END, SEALS_END + 2 * BLOCK_BYTES),
+    )
+    expect(salvageDecrees(machine.disk, FOLDER).map(({ decree }) => textOf(decree))).toEqual(['<2>'])
+  })
+
+  test('a bad block costs only its own batches, if the seals allow a search', () => {
+    const { zeroBlockOf, salvaged } = written(...[2, 3, 4, 5, 6].map((n) => [learnt(n, `<${n}>`.padEnd(3_000))]))
+    zeroBlockOf('<2>')
+    expect(salvaged().replaceAll(/ +/g, ' ').trim()).toBe(format < WHOLE_BLOCKS_LEVEL ? '' : '<4> <5> <6>')
+  })
 })

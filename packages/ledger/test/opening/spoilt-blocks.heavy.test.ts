@@ -47,6 +47,19 @@ function zero(machine: Machine, from: number, length: number): void {
     machine.disk.flip(machine.page(2), from + at, byte)
 }
 
+/** Lets each read of page 2 fail that includes one of these offsets, until the returned function is called. */
+function failReads({ disk }: Machine, ...offsets: number[]): () => void {
+  const read = disk.read.bind(disk)
+  disk.read = (path, from, length, into) => {
+    if (path.endsWith('2.page') && offsets.some((at) => at >= from && at < from + length))
+      throw Object.assign(new Error('EIO'), { code: 'EIO' })
+    return read(path, from, length, into)
+  }
+  return () => {
+    disk.read = read
+  }
+}
+
 const cases = [...FATES.keys()].flatMap((seal) => [...FATES.keys()].map((data) => [seal, data]))
 
 test.each(cases)(
@@ -71,6 +84,19 @@ test.each(cases)(
     }
   },
 )
+
+test.each([
+  ['noise', NOISE],
+  ['zeros', ZEROS],
+])('the seal is spoilt, and just one block of a long batch is %s: the batch is dropped', (_, fate) => {
+  for (const block of [5, 6, 7]) {
+    const { machine, ledger } = written(3)
+    beginWrite(ledger, batchOf(4, 9_000))
+    machine.crash((_, offset) => (offset <= sealOffset(1) || offset === block * BLOCK_BYTES ? fate : 'new'))
+    const again = machine.open()
+    expect([again.opened.case, machine.readAll(again).length]).toEqual(['torn', 3])
+  }
+})
 
 test('a last batch that is noise behind an intact seal stays in doubt', () => {
   const { machine, ledger } = written(3)
@@ -107,6 +133,26 @@ describe('the last seal and its synced batch are both damaged: the ledger is in 
     expect(machine.open().opened.case).toBe('in doubt')
   })
 
+  test.each([
+    ['a record', 10, 'decree 4'],
+    ['its head', 10, '"bytes"'],
+    ['its second block', 3_000, '..'],
+  ])('if the batch has only a flipped bit, in %s', (_, bytes, text) => {
+    const { machine, ledger } = written(3)
+    machine.write(ledger, ...batchOf(4, bytes))
+    machine.disk.flip(machine.page(2), machine.bytes(2).lastIndexOf(text), 1)
+    zero(machine, sealOffset(ledger.opened.batch + 5), BLOCK_BYTES)
+    machine.crash()
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
+  test('if the disk cannot read them', () => {
+    const { machine, ledger } = written(3)
+    machine.crash()
+    failReads(machine, sealOffset(ledger.opened.batch + 4), machine.bytes(2).lastIndexOf('decree 3'))
+    expect(machine.open().opened.case).toBe('in doubt')
+  })
+
   test('in the format before', () => {
     const { machine, seal } = damaged(LIVE_LEVEL)
     zero(machine, seal, BLOCK_BYTES)
@@ -122,6 +168,28 @@ test('a spoilt seal excuses no damage to the batch that the other seal names', (
   machine.crash(() => ZEROS)
   zero(machine, machine.placeOf(2, 'decree 4'), 1_024)
   expect(machine.open().opened.case).toBe('in doubt')
+})
+
+test('a block that cannot be read during one start is not overwritten with a part of it', () => {
+  const { machine, ledger } = written(3)
+  machine.write(ledger, ...batchOf(4, 9_000))
+  machine.write(ledger, ...batchOf(5, 40_000))
+  machine.kill()
+  const heal = failReads(machine, machine.bytes(2).lastIndexOf('decree 4'))
+  expect(machine.open().opened.case).toBe('damaged, restated')
+  machine.kill()
+  heal()
+  expect(machine.bytes(2).includes('decree 4'.padEnd(9_000, '.'))).toBe(true)
+})
+
+test('an unreadable block is mended if its copy makes the page whole', () => {
+  const { machine, ledger } = written(3)
+  machine.write(ledger, ...batchOf(4, 50_000))
+  machine.kill()
+  const heal = failReads(machine, machine.bytes(2).lastIndexOf('decree 3'))
+  const again = machine.open()
+  heal()
+  expect([again.opened.case, machine.readAll(again, 100_000).length]).toEqual(['torn', 4])
 })
 
 test('a damaged copy does not replace an intact block', () => {
