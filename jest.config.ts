@@ -16,6 +16,7 @@ export const CHOSEN = {
     'packages/ledger/test/seeds/snapshot-lives',
     'packages/parliament/test/load/laws',
     'packages/priest/test/load/gray-failures',
+    'packages/simulator/test/seeds/drills',
     'packages/simulator/test/seeds/gate',
     'packages/synod/test/seeds/founding-races',
     'packages/wire/test/seeds/hostile',

@@ -16,6 +16,7 @@
  * - faults/: the plan, its generation from the seed, and fault injection
  * - checkers/: the safety properties, such as agreement, durability and linearizability
  * - programs/: deliberately careless applications that test the client library
+ * - programs/drill-plan.ts and faults/ambush.ts: drills, the short runs whose faults are aimed at requests
  * - restore-run.ts: the run in which a parliament is replaced under its clients
  * - copies-phase.ts: the phase in which machines are reverted, cloned and moved
  * - story/: the step-by-step demo

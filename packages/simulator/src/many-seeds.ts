@@ -2,15 +2,18 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { getPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { drawPlan } from './faults/draw-plan.js'
+import type { Plan } from './faults/plan.js'
 import type { Outcome } from './outcome.js'
+import { planOfDrill } from './programs/drill-plan.js'
 import { planOfPrograms } from './programs/plan.js'
+import type { RUNS } from './run.js'
 
 export interface ManyOptions {
   /** The first seed. */
   readonly seed: number
   readonly seeds: number
-  /** Whether to run only each seed's client library test, like `simulate --programs`. */
-  readonly programs?: boolean | undefined
+  /** What to run for each seed. Default: `whole`. */
+  readonly runs?: keyof typeof RUNS
   /** The number of worker processes. */
   readonly jobs: number
   /** Flags for the Node of each worker. Default: none. */
@@ -45,17 +48,20 @@ export async function simulateMany(options: ManyOptions): Promise<void> {
   await Promise.all(Array.from({ length: Math.min(options.jobs, options.seeds) }, () => work(take, options)))
 }
 
-async function work(take: () => number | null, { onOutcome, programs, execArgv = [] }: ManyOptions): Promise<void> {
+async function work(
+  take: () => number | null,
+  { onOutcome, runs = 'whole', execArgv = [] }: ManyOptions,
+): Promise<void> {
   let worker: ChildProcess | null = null
   for (let seed = take(); seed !== null; seed = take()) {
-    worker ??= fork(WORKER, programs ? ['programs'] : [], {
+    worker ??= fork(WORKER, [runs], {
       execArgv,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     const result = await runIn(worker, seed)
     if (typeof result === 'string') {
       worker = null
-      onOutcome(crashOf(seed, result, programs))
+      onOutcome(crashOf(seed, result, runs))
     } else onOutcome(result)
   }
   worker?.disconnect()
@@ -81,11 +87,13 @@ function runIn(worker: ChildProcess, seed: number): Promise<Outcome | string> {
   })
 }
 
-const crashOf = (seed: number, why: string, programs = false): Outcome => ({
+const PLANS = { whole: (plan: Plan) => plan, programs: planOfPrograms, drills: planOfDrill }
+
+const crashOf = (seed: number, why: string, runs: keyof typeof RUNS): Outcome => ({
   seed,
   ending: 'crash',
   why,
-  plan: programs ? planOfPrograms(drawPlan(seed)) : drawPlan(seed),
+  plan: PLANS[runs](drawPlan(seed)),
   trace: '',
   virtualMs: 0,
   actions: 0,

@@ -77,7 +77,7 @@ export class Verdict {
 
 /** Returns the command that reruns a seed. */
 export const replayLine = (seed: number, plan?: Plan): string =>
-  `npx --no-install parliament simulate --seed ${seed}${plan?.programs ? ' --programs' : ''} --verbose`
+  `npx --no-install parliament simulate --seed ${seed}${plan?.drill ? ' --drills' : plan?.programs ? ' --programs' : ''} --verbose`
 
 /** Explains a failure: what is wrong, the plan, the end of the log, and the command that runs the seed again. */
 export function failureText(outcome: Outcome): string {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { KeyValueLaw } from '@paxon/law'
+import { KeyValueLaw, type Law } from '@paxon/law'
 import { DISK_RESERVE_BYTES, type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import { type Decree, stepChecks } from '@paxon/synod'
 import { ParliamentError, stretch } from '@paxon/wire'
@@ -13,7 +13,9 @@ import { Messagebooks } from './checkers/messagebooks.js'
 import { Monitor } from './checkers/monitor.js'
 import { checkPrefixLimits } from './checkers/prefix-limits.js'
 import { checkRepeats } from './checkers/repeats.js'
+import { checkReplies } from './checkers/replies.js'
 import { checkIdentities, checkToldRolls } from './checkers/seats.js'
+import { Timeline } from './checkers/timeline.js'
 import { checkWatches } from './checkers/watches.js'
 import { CopiesPhase, drawsCopies, planOfCopies } from './copies-phase.js'
 import { runDepositionPhase } from './deposition-phase.js'
@@ -24,6 +26,7 @@ import { Messengers } from './faults/message-faults.js'
 import { type CitizenPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
 import { type GraySite, runGrayPhase } from './gray-phase.js'
 import { type Outcome, Verdict } from './outcome.js'
+import { drillKindOf, planOfDrill } from './programs/drill-plan.js'
 import { drawsPrograms, planOfPrograms } from './programs/plan.js'
 import { Programs } from './programs/programs.js'
 import { RARE_CASES, type RareCase } from './rare-cases.js'
@@ -123,6 +126,22 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
 export const simulatePrograms = ({ changePlan = (plan) => plan, ...options }: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: (plan) => changePlan(planOfPrograms(plan)) }), 'runPrograms')
 
+/** Runs a seed's drill: a short run with programs, whose faults are aimed at requests, leases and retries. */
+export function simulateDrill({ changePlan = (plan) => plan, ...options }: RunOptions): Promise<Outcome> {
+  const runs = {
+    programs: 'runPrograms',
+    accounts: 'runAccounts',
+    restore: 'runRestore',
+    deploys: 'runDeploys',
+    roll: 'run',
+  } as const
+  const run = new SeedRun({ ...options, changePlan: (plan) => changePlan(planOfDrill(plan)) })
+  return outcomeOf(run, runs[drillKindOf(options.seed)])
+}
+
+/** What `parliament simulate` can run for a seed, by its flag. */
+export const RUNS = { whole: simulate, programs: simulatePrograms, drills: simulateDrill } as const
+
 /** Runs the machines and faults of a seed with a law that is deployed, edited and rolled back. */
 export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfDeploys }), 'runDeploys')
@@ -182,7 +201,14 @@ async function outcomeOf(
 }
 
 /** Returns fresh checkers for one parliament. */
-const checkersOf = ({ plan, verdict, trace, reached }: Pick<World, 'plan' | 'verdict' | 'trace' | 'reached'>) => ({
+const checkersOf = ({
+  plan,
+  scheduler,
+  verdict,
+  trace,
+  reached,
+}: Pick<World, 'plan' | 'scheduler' | 'verdict' | 'trace' | 'reached'>) => ({
+  timeline: new Timeline(scheduler),
   monitor: new Monitor(verdict, trace, plan, reached),
   leases: new LeaseChecker(verdict),
   expiry: new ExpiryChecker(verdict),
@@ -227,7 +253,7 @@ class SeedRun {
       scheduler,
       links: new Links(scheduler, plan.links, chance.split('wires')),
       messengers: new Messengers(scheduler, plan.messengers, chance.split('messengers')),
-      ...checkersOf({ plan, verdict, trace, reached }),
+      ...checkersOf({ plan, scheduler, verdict, trace, reached }),
       verdict,
       trace,
       reached,
@@ -240,6 +266,7 @@ class SeedRun {
     const priests = [...plan.priests, ...(plan.rollChanges?.spares ?? [])]
     this.machines = priests.map((priest) => new PriestHost(this.world, priest, chance.split(priest.name)))
     this.world.monitor.hosts = this.machines
+    this.world.monitor.onProposal = ({ ballot, decrees }) => this.world.timeline.proposed(ballot.by.name, decrees)
     const names = plan.priests.map(({ name }) => name)
     this.roll = names
     this.god = new GodHost(this.world, { host: GOD, names, alpha: plan.alpha }, chance.split(GOD))
@@ -361,7 +388,9 @@ class SeedRun {
     god.start()
     for (const host of hosts) host.start()
     if (!(await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
+    faults.strikeProgram = (...strike) => programs.strike(...strike)
     faults.begin()
+    for (const user of this.users) user.begin()
     if (outage !== null) scheduler.after(outage.afterMs, () => faults.stopAll(outage.forMs))
     await scheduler.runUntil(() => false, plan.safetyMs)
     if (!verdict.isClean) return
@@ -371,6 +400,7 @@ class SeedRun {
     links.steadyBytesPerMs = STEADY_BYTES_PER_MS
     for (const { diskLatency } of hosts) diskLatency.steadyExtraMs = 0
     scheduler.after(0, () => programs.finish())
+    for (const user of this.users) user.finish()
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
     if (!(await this.toleratesLiveDamage())) return
     if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return
@@ -383,9 +413,12 @@ class SeedRun {
     if (!(await this.until(() => last !== null, PROGRAMS_MS, 'the programs did not come to an end'))) return
     const areEqual = this.checkedRarely(() => this.areEqual())
     if (!(await this.until(areEqual, PROGRESS_MS, 'the ledgers did not become equal'))) return
-    programs.check(this.passedDecrees().slice(0, last ?? 0), monitor.founding?.format ?? 1)
+    const decrees = this.passedDecrees()
+    programs.check(decrees.slice(0, last ?? 0), monitor.founding?.format ?? 1)
+    this.checkRawWrites(decrees)
     this.checkInvariants()
     this.checkMessagebooks()
+    this.checkDigestsAndReplies()
   }
 
   async run(): Promise<void> {
@@ -421,10 +454,20 @@ class SeedRun {
     this.checkAnswers()
     this.checkInvariants()
     this.checkMessagebooks()
+    this.checkDigestsAndReplies()
+  }
+
+  private checkDigestsAndReplies(): void {
+    const { verdict, timeline, monitor } = this.world
     checkDigests(
       this.hosts.flatMap(({ status }) => status ?? []),
       verdict,
     )
+    checkReplies(timeline, monitor.agreement.withoutGaps, monitor.founding?.format ?? 1, this.newLaw(), verdict)
+  }
+
+  private newLaw(): Law {
+    return this.plan.leases === null ? new SimulatedLaw() : new KeyValueLaw()
   }
 
   /**
@@ -735,7 +778,7 @@ class SeedRun {
       checkToldRolls(rolls, this.operator?.told ?? [], verdict)
       // Skip the snapshot check if the only priest's law gave a wrong answer. No other priest outvotes it, so its
       // snapshots may differ from a correct replay.
-      const law = this.plan.leases === null ? new SimulatedLaw() : new KeyValueLaw()
+      const law = this.newLaw()
       if (this.plan.lawError === null || this.hosts.length > 1) monitor.snapshots.check(monitor.founding, decrees, law)
     }
     const answers = new AnswerChecker(decrees, monitor.founding?.format ?? 1)
@@ -746,12 +789,18 @@ class SeedRun {
         this.world.reached.add('a write with an unknown outcome has passed')
     if (this.plan.leases !== null) this.world.leases.check(decrees, monitor.founding?.format ?? 1)
     if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
+    this.checkRawWrites(decrees)
+    checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict, this.world.faultyLaw)
+    this.checkLinearizability(answers.executedAs)
+  }
+
+  /** Checks the programs that limit prefixes and that repeat tagged writes. */
+  private checkRawWrites(decrees: readonly Decree[]): void {
+    const { monitor, verdict } = this.world
     const told = this.limiters.flatMap((limiter) => limiter.told)
     if (told.length > 0) checkPrefixLimits(told, decrees, monitor.founding?.format ?? 1, verdict)
     const repeated = this.repeaters.flatMap(({ writes }) => writes)
     if (repeated.length > 0) checkRepeats(repeated, decrees, monitor.founding?.format ?? 1, verdict)
-    checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict, this.world.faultyLaw)
-    this.checkLinearizability(answers.executedAs)
   }
 
   /** Counts the outcome of a call as unknown if it has the wrong answer that the faulty law was bound to give. */

@@ -1,9 +1,9 @@
-import { simulate, simulatePrograms } from './run.js'
+import { RUNS } from './run.js'
 
 /** The interval between progress reports to the parent process. */
 const PROGRESS_SECONDS = 1
 
-const run = process.argv[2] === 'programs' ? simulatePrograms : simulate
+const run = RUNS[process.argv[2] as keyof typeof RUNS]
 
 /** A worker process of `simulateMany`: it receives seeds and sends back their outcomes. */
 process.on('message', (seed: number) => {

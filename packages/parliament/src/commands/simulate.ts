@@ -5,9 +5,8 @@ import {
   type ManyOptions,
   outcomeJson,
   outcomeText,
-  simulate as run,
+  RUNS,
   simulateMany,
-  simulatePrograms,
   Tally,
 } from '@paxon/simulator'
 import { command } from '../define-command.js'
@@ -30,6 +29,7 @@ const settings = {
     default: availableParallelism(),
   }),
   programs: flag('run only the careless programs of each seed, which otherwise one seed in five has'),
+  drills: flag('run short drills instead, whose faults are aimed at sessions, leases and retries; several a second'),
   verbose: flag('print what happens, for a single seed; for several, one line for each'),
 } satisfies Settings
 
@@ -40,13 +40,16 @@ export const simulate = command({
   examples: [
     ['simulate --seed 7 --verbose', 'one parliament, with everything that happens'],
     ['simulate --seed 1 --seeds 1000', 'a thousand; each failure is printed with the line that replays it'],
+    ['simulate --drills --seeds 300', 'a minute of short runs that test locks, leases, TTLs and retries'],
   ],
-  run: async ({ values: { seed, seeds, jobs, programs, verbose }, json }) =>
-    seeds === 1 ? one(seed, programs, verbose, json) : many({ seed, seeds, jobs, programs }, verbose, json),
+  run: async ({ values: { seed, seeds, jobs, programs, drills, verbose }, json }) => {
+    const runs = drills ? 'drills' : programs ? 'programs' : 'whole'
+    return seeds === 1 ? one(seed, runs, verbose, json) : many({ seed, seeds, jobs, runs }, verbose, json)
+  },
 })
 
-async function one(seed: number, programs: boolean, verbose: boolean, json: boolean): Promise<number> {
-  const outcome = await (programs ? simulatePrograms : run)({ seed, ...(verbose ? { onLine: printToStderr } : {}) })
+async function one(seed: number, runs: keyof typeof RUNS, verbose: boolean, json: boolean): Promise<number> {
+  const outcome = await RUNS[runs]({ seed, ...(verbose ? { onLine: printToStderr } : {}) })
   if (outcome.ending !== 'clean') printToStderr(failureText(outcome))
   print(json, outcomeJson(outcome), outcomeText(outcome))
   return EXIT[outcome.ending]

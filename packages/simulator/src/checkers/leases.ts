@@ -111,8 +111,12 @@ export class LeaseChecker {
     this.grants.set(lock, [...before, grant])
   }
 
-  /** Compares the owners' replies with the decrees. @param level the feature level of the founding */
-  check(decrees: readonly Decree[], level: number): void {
+  /**
+   * Compares the owners' replies with the decrees.
+   * @param level the feature level of the founding
+   * @param mayLive whether a lease's TTL is so long that it may outlast the run
+   */
+  check(decrees: readonly Decree[], level: number, mayLive = (_lease: number) => false): void {
     const replay = new LeaseReplay(this.verdict, level, [...new Set([...this.grants.keys(), ...this.contested])])
     for (const [index, decree] of decrees.entries()) replay.apply(index + 1, decree)
     for (const grant of [...this.grants.values()].flat())
@@ -131,7 +135,7 @@ export class LeaseChecker {
     for (const { of, decree, lives } of this.renewals)
       if (lives !== (replay.livedAt(of.lease, decree) && !replay.wasDeprivedAt(of.lease, decree)))
         this.verdict.wrong(`${of.owner} was told that lease ${of.lease} ${lives ? 'lives' : 'has ended'} at ${decree}`)
-    const [left] = replay.living
+    const left = [...replay.living].find((lease) => !mayLive(lease))
     if (left !== undefined) this.verdict.wrong(`lease ${left} has not ended, although nobody renews it any more`)
   }
 }

@@ -72,6 +72,8 @@ export class Monitor {
   onFirstApplied: () => void = () => {}
   /** Called when a priest has sent a promise. */
   onPromise: (name: string) => void = () => {}
+  /** Called for each BeginBallot that is sent. */
+  onProposal: (proposal: BeginBallot) => void = () => {}
   private model: RollModel | null = null
   /**
    * The highest ballot in which a decree was proposed. A majority has promised it, so presidents of lower ballots are
@@ -133,6 +135,7 @@ export class Monitor {
       this.invariants?.messageSent(from, message)
       this.durability.messageSent(from.birth, message)
       if (message.type === 'BeginBallot') this.noteProposal(message)
+      if (message.type === 'BeginBallot') this.onProposal(message)
       if (message.type === 'LastVote' && message.to !== null) this.reached.add('a LastVote has several pages')
       if (message.type === 'LastVote') this.onPromise(from.name)
       if (message.type !== 'Page') continue

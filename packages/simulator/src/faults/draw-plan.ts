@@ -19,7 +19,7 @@ import {
   type WriterPlan,
 } from './plan.js'
 
-const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
+export const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const SPARE_NAMES = ['zeta', 'eta', 'theta', 'iota']
 const SAFETY_MS = [2_000, 15_000] as const
 /** The product's default α (pipeline depth). */
@@ -186,7 +186,7 @@ function drawAlpha(chance: Chance): number {
   return draw < 0.6 ? chance.pick([1, 2, 3, 8]) : Math.round(chance.logBetween(4, 64))
 }
 
-function drawPriest(name: string, chance: Chance): PriestPlan {
+export function drawPriest(name: string, chance: Chance): PriestPlan {
   const disk = chance.split('disk')
   return {
     name,

@@ -2,9 +2,10 @@ import { DISK_RESERVE_BYTES, readLedger } from '@paxon/ledger'
 import type { Chance } from '../world/chance.js'
 import type { GodHost } from '../world/god-host.js'
 import type { PriestHost, World } from '../world/hosts.js'
+import { Ambush, type AmbushSite } from './ambush.js'
 import { Duels } from './duels.js'
 import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.js'
-import type { Fault, LastingFault } from './plan.js'
+import type { DrillPlan, Fault, LastingFault } from './plan.js'
 
 /** The most disk operations that complete before a 'stop in a write' fault stops the disk. */
 const OPERATIONS_MAX = 6
@@ -28,6 +29,8 @@ export class Faults {
   private readonly timelyChance: Chance
   /** How often each fault happened. */
   readonly counts: Partial<Record<Fault, number>> = {}
+  /** Set by a run with programs. */
+  strikeProgram: AmbushSite['strikeProgram'] = () => {}
   private hasEnded = false
   /** Functions that end the active faults. */
   private readonly repairs = new Set<() => void>()
@@ -53,6 +56,21 @@ export class Faults {
     const rarer = rollChanges?.rarerFaults ?? 1
     for (const [fault, meanMs] of Object.entries(faults)) this.schedule(fault as Fault, meanMs * rarer)
     if (this.world.plan.duels !== undefined) this.beginDuels()
+    if (this.world.plan.drill !== undefined) this.beginAmbush(this.world.plan.drill)
+  }
+
+  private beginAmbush(plan: DrillPlan): void {
+    const site: AmbushSite = {
+      hosts: () => this.hosts,
+      hasEnded: () => this.hasEnded,
+      repairLater: (repair, ms) => this.repairLater(repair, ms),
+      strike: (fault, host) => this.strike(fault, this.chance, host),
+      strikeProgram: this.strikeProgram,
+    }
+    const ambush = new Ambush(this.world, plan, site, this.chance.split('ambush'))
+    this.world.timeline.onMoment = (moment) => ambush.meet(moment)
+    for (const host of this.machines)
+      host.onLogged = (event) => event !== undefined && ambush.meet({ kind: `logs ${event}`, priest: host.name })
   }
 
   private beginDuels(): void {
@@ -97,6 +115,7 @@ export class Faults {
   /** Ends all faults and starts every host that is down. */
   end(): void {
     this.hasEnded = true
+    this.world.timeline.onMoment = null
     this.log('all faults end')
     for (const repair of [...this.repairs]) repair()
     for (const host of this.hosts) host.start()

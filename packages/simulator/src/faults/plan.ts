@@ -43,6 +43,8 @@ export interface Plan {
   readonly programs: ProgramsPlan | null
   /** Only in the extra run with duels. */
   readonly duels?: DuelsPlan
+  /** Only in a drill. */
+  readonly drill?: DrillPlan
   /** Only in the extra run in which machines are reverted, cloned and moved. */
   readonly copiesMachines?: boolean
   /** Null if no law goes wrong. */
@@ -112,6 +114,46 @@ export interface DuelsPlan {
   /** The probability that a president is killed as it is cut off. */
   readonly killShare: number
 }
+
+/** Faults that are aimed at the moments of requests and decrees (ambush.ts). */
+export interface DrillPlan {
+  /** Empty for a drill without faults. */
+  readonly strikes: readonly Strike[]
+  /** The fraction of the kinds of moments at which this run may strike. */
+  readonly momentShare: number
+  /** The mean number of decrees that must pass after a strike until the next one. */
+  readonly restDecrees: number
+}
+
+/** Faults of one priest that also happen at random times. */
+export const PRIEST_STRIKES = [
+  'kill',
+  'leave',
+  'power loss',
+  'pause',
+  'isolation',
+  'hung sync',
+  'absence',
+  'failed sync',
+] as const
+/** Faults that only the programs of a run can carry out. */
+export const PROGRAM_STRIKES = ['client frozen', 'client ends', 'handover'] as const
+export const STRIKES = [
+  ...PRIEST_STRIKES,
+  ...PROGRAM_STRIKES,
+  // The clients of such a priest still reach it.
+  'cut from its peers',
+  'deaf to its peers',
+  'mute to its peers',
+  'reset by its peers',
+  'lost replies',
+  'late replies',
+  'late requests',
+  'lost requests',
+  'client cut off',
+] as const
+export type Strike = (typeof STRIKES)[number]
+export type ProgramStrike = (typeof PROGRAM_STRIKES)[number]
 
 /** How a simulated operator changes the roll during the faults. */
 export interface RollChangesPlan {

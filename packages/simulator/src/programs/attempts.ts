@@ -80,6 +80,12 @@ export function fenceObjection(replay: Replay, decree: number, lock: Lock | unde
   return null
 }
 
+/** A write of unknown outcome must not pass after a later write or linearizable read of its client has succeeded. */
+export const objectionToLatePassing = ({ settledBy }: Call, decree: number): string | null =>
+  settledBy !== null && Object(settledBy.result).decree < decree
+    ? `it has passed as decree ${decree}, after the later call ${settledBy}`
+    : null
+
 /**
  * Checks that only the last attempt of a call can have passed. It must have passed if the call resolved, and must not
  * have if the call reported no effect (outcome `none`).
@@ -92,6 +98,8 @@ export function objectionToAttempts(replay: Replay, call: Call, attempts: readon
     if (why !== null) return why
     if (decree !== undefined && !isLast) return `it went on after ${attempt.value} had passed as decree ${decree}`
     if (decree !== undefined && call.outcome === 'none') return `it has passed as decree ${decree}`
+    const late = decree === undefined ? null : objectionToLatePassing(call, decree)
+    if (late !== null) return late
     if (!isLast || call.outcome !== 'done' || ![...attempt.writes.values()].includes(attempt.value)) continue
     if (decree === undefined) return 'no decree has its writes'
     if ((Object(call.result).decree ?? decree) !== decree) return `in the ledgers it is decree ${decree}`

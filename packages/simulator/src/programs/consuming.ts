@@ -64,6 +64,7 @@ export class Consumers {
       const consuming = program.citizen.consume(NAME, KEYS, (...given) => instance.handle(call, ...given), {
         ...program.lasting(call),
         maxBatch: instance.maxBatch,
+        retryMs: program.scene.isDrill && chance.happens(0.3) ? chance.integer(1, 500) : undefined,
         onGap: hasOnGap ? (state, lock) => this.onGap(program, chance, call, state, lock) : undefined,
       })
       instance.consuming = consuming

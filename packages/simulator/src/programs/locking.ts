@@ -12,21 +12,23 @@ export const NODES = 'nodes/'
  * with a lost lock.
  */
 const LATE_WRITES = 3
+/** Longer than any run. */
+const REMEMBER_MS = 3_600_000
 
 /** The `lead` callbacks that are running, by the lock they hold. */
 export type Terms = Map<HeldLock, Program>
 
 /** Starts the job that campaigns for leadership with `lead`. Most elected callbacks run until they lose the lock. */
 export function lead(program: Program, chance: Chance, terms: Terms): void {
-  const term = async (lock: HeldLock) => {
+  const term = async (call: Call, lock: HeldLock) => {
     terms.set(lock, program)
     const staysOn = program.scene.isCalm || chance.happens(0.7)
-    await work(program, chance, lock, staysOn).finally(() => terms.delete(lock))
+    await work(program, chance, call, lock, staysOn).finally(() => terms.delete(lock))
     return lock.token
   }
   const stand = async () => {
     const standing = (call: Call) =>
-      program.citizen.lead(OFFICE, term, { ...program.lasting(call), value: program.plan.name })
+      program.citizen.lead(OFFICE, (lock) => term(call, lock), { ...program.lasting(call), value: program.plan.name })
     const call = await program.call('lead', standing, { lasts: true })
     const hasEndedByWork = call.result !== undefined || call.error instanceof OwnError
     if (!hasEndedByWork && (call.error !== undefined || !program.isEnding))
@@ -46,7 +48,9 @@ export function locks(program: Program, chance: Chance): void {
       waitMs: chance.happens(0.5) ? chance.waitMs(scene.ttlMs) : undefined,
       holdMs: chance.happens(0.3) ? 1 + chance.waitMs(scene.ttlMs) : undefined,
     }
-    return program.call(`lock ${names}`, () => citizen.lock(names, (held) => work(program, chance, held), options))
+    return program.call(`lock ${names}`, (call) =>
+      citizen.lock(names, (held) => work(program, chance, call, held), options),
+    )
   })
 }
 
@@ -54,13 +58,19 @@ export function locks(program: Program, chance: Chance): void {
  * Writes while holding a lock, passing the lock so that a write must fail once it is lost. With the flaw 'ignores its
  * signal', it keeps writing long after that.
  */
-async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks, staysOn = false): Promise<void> {
+async function work(
+  program: Program,
+  chance: Chance,
+  call: Call,
+  held: HeldLock | HeldLocks,
+  staysOn = false,
+): Promise<void> {
   const isDeaf = program.draws('ignores its signal', chance)
   const { signal } = held
   const write = async () => {
     if (isDeaf || !signal.aborted) await writeOnce(program, chance, held)
   }
-  await holding(program, 'tokens' in held ? held.tokens : { [held.name]: held.token }, signal, async () => {
+  await holding(program, call, 'tokens' in held ? held.tokens : { [held.name]: held.token }, signal, async () => {
     await write()
     await program.stumble(chance, signal)
     if (staysOn) await program.wait(Number.POSITIVE_INFINITY, signal)
@@ -75,6 +85,7 @@ async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks
 /** Runs `during`, and reports to the `LeaseChecker` that the program relies on these locks meanwhile. */
 async function holding<T>(
   program: Program,
+  call: Call,
   tokens: HeldLocks['tokens'],
   signal: AbortSignal,
   during: () => Promise<T>,
@@ -86,7 +97,7 @@ async function holding<T>(
     return own
   })
   try {
-    return await during()
+    return await program.holding(call, tokens, signal, undefined, during)
   } finally {
     for (const own of owned) own.isReleased = true
   }
@@ -101,13 +112,19 @@ export function runOnce(program: Program, chance: Chance): void {
   const once = (name: string) => (call: Call<RanOnce<string>>) => {
     let ranWith: number | null = null
     let hasReturned = false
-    program.check(call, (replay) => {
+    const more =
+      scene.isDrill && chance.happens(0.5)
+        ? { rememberMs: REMEMBER_MS, waitMs: chance.waitMs(500), value: call.tag }
+        : null
+    program.check(call, (replay, store) => {
       const notes = replay.changesOf({ key: `once/${name}` })
       const note = notes.find(({ value }) => value?.startsWith('done'))
       const isOwn = note?.value?.includes(`"${call.tag}"`) === true
       if (note !== undefined && (ranWith ?? 0) > note.version) return `it ran after decree ${note.version} had noted it`
       if (note !== undefined && note.value !== notes.at(-1)?.value) return 'its note was replaced'
       if (isOwn && !hasReturned) return 'work that has failed is noted as done'
+      const keptMs = note && store.keys.after(note.version, note.key)?.ttl?.ms
+      if (isOwn && keptMs !== more?.rememberMs) return `its note is kept for ${keptMs} ms`
       const { ran, result } = call.result ?? {}
       const fits = result === undefined || (ran === isOwn && note?.value?.includes(`"${result}"`))
       return fits ? null : `its note is ${note?.value}`
@@ -115,18 +132,18 @@ export function runOnce(program: Program, chance: Chance): void {
     return citizen.runOnce(
       name,
       ({ token, signal }) =>
-        holding(program, { [name]: token }, signal, async () => {
+        holding(program, call, { [name]: token }, signal, async () => {
           if (ranWith !== null) program.wrong(call, 'one call has run the work twice')
           ranWith = token
           await program.stumble(chance, signal)
           hasReturned = true
           return call.tag
         }),
-      { ...program.limits(chance), ttlMs: scene.ttlMs },
+      { ...program.limits(chance), ttlMs: scene.ttlMs, ...more },
     )
   }
   void program.repeat(chance, () => {
-    const name = `job${Math.floor(scene.world.scheduler.now / 2_000)}`
+    const name = `job${Math.floor(scene.world.scheduler.now / (scene.isDrill ? 500 : 2_000))}`
     const callers = chance.pick([1, 1, 2, 4])
     return Promise.all(Array.from({ length: callers }, () => program.call(`runOnce ${name}`, once(name))))
   })

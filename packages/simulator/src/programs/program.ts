@@ -1,7 +1,10 @@
-import type { CallOptions, Citizen, LastingOptions } from '@paxon/citizen'
-import { ParliamentError } from '@paxon/wire'
+import type { CallOptions, Citizen, HeldLocks, LastingOptions } from '@paxon/citizen'
+import { isOutage, ParliamentError } from '@paxon/wire'
+import type { Holder, Place, StoreModel } from '../checkers/store-model.js'
+import type { Reliance } from '../checkers/timeline.js'
+import { CLOCK_RATES } from '../faults/plan.js'
 import type { RareCase } from '../rare-cases.js'
-import type { Chance } from '../world/chance.js'
+import { Chance } from '../world/chance.js'
 import type { World } from '../world/hosts.js'
 import type { SimulatedProcess } from '../world/process.js'
 import { SimulatedProgram } from '../world/programs.js'
@@ -24,11 +27,37 @@ export class Scene {
   /** The prefixes that `putAll` has written and nobody has begun to delete, oldest first. */
   readonly prefixes: string[] = []
   /** Checks to run at the end. Each returns what is wrong, or null. */
-  readonly checks: ((replay: Replay) => string | null)[] = []
+  readonly checks: Objection[] = []
+  /** What a program has last read of some keys, so that conditions on them often hold. */
+  readonly lastSeen = new Map<string, { readonly value: string | null; readonly version: number | null }>()
+  /** The locks that programs have got, oldest first, as conditions of a transaction. */
+  readonly grants: { readonly held: string; readonly token: number }[] = []
+  /** The calls that add 1 to the contended key. */
+  readonly additions: Call<number>[] = []
+  /** For each call of `freeLock`, whether it names a holder. */
+  readonly freed: ((holder: StoreModel['taken'][number]) => boolean)[] = []
+  private readonly habits = new Map<string, boolean>()
 
   constructor(world: World, ttlMs: number) {
     this.world = world
     this.ttlMs = ttlMs
+  }
+
+  /** Whether this is a drill, in which programs use more options. */
+  get isDrill(): boolean {
+    return this.world.plan.drill !== undefined
+  }
+
+  /** Whether the run has no faults and no slow callbacks, so that nothing excuses a call that fails or a lost lock. */
+  get isQuiet(): boolean {
+    return this.world.plan.drill?.strikes.length === 0
+  }
+
+  /** Whether the programs of this run have a habit. Runs without it reach the states that it would disturb. */
+  habit(name: string, share: number): boolean {
+    const has = this.habits.get(name) ?? new Chance(`${this.world.plan.seed}`).split(name).happens(share)
+    this.habits.set(name, has)
+    return has
   }
 
   /**
@@ -40,6 +69,12 @@ export class Scene {
     return (plan.faults.damage ?? plan.faults['snapshot damage']) === undefined && histories.look() === 0
   }
 }
+
+/** Returns what is wrong, or null. */
+type Objection = (replay: Replay, store: StoreModel) => string | null
+
+/** Whether a holder has this value. A program that gives none cannot be told from others with its token. */
+export const isOwn = (place: Place, value: string | undefined): boolean => place.value === (value ?? place.value)
 
 /** The final write of a run, which puts `tag` at `cells/last` and `orders/last`. */
 interface LastWrite {
@@ -66,6 +101,10 @@ export class Call<T = unknown> {
   readonly reports: string[] = []
   /** Null while the call is pending, and forever if its program was killed. */
   ending: { readonly result: T } | { readonly error: ParliamentError | OwnError } | null = null
+  /** Whether this call, if it succeeds, decides the fate of its client's earlier writes of unknown outcome. */
+  settlesEarlier = false
+  /** For a call of unknown outcome, the first such call to succeed. */
+  settledBy: Call | null = null
 
   constructor(scene: Scene, by: string, what: string) {
     this.number = ++scene.calls
@@ -132,6 +171,8 @@ export class Program extends SimulatedProgram<ServicePlan> {
   /** Ends the program immediately, unless the faults are over. It is restarted as usual. */
   endEarly: () => void = () => {}
   private readonly shutdown = new AbortController()
+  /** The calls that have ended with an unknown outcome. */
+  private readonly uncertain: Call[] = []
   private onSettled = () => {}
 
   constructor(scene: Scene, plan: ServicePlan, urls: readonly string[], chance: Chance) {
@@ -156,7 +197,11 @@ export class Program extends SimulatedProgram<ServicePlan> {
 
   /** Returns options for a short call. Some get a signal that aborts at a random time. */
   limits(chance: Chance): CallOptions {
-    if (this.scene.isCalm || !chance.happens(0.1)) return { signal: this.shutdown.signal }
+    const { isCalm, isDrill, isQuiet } = this.scene
+    const { signal } = this.shutdown
+    if (isDrill && !isCalm && !isQuiet && chance.happens(0.15))
+      return { signal, deadlineMs: chance.logBetween(5, this.plan.deadlineMs), failFast: chance.happens(0.3) }
+    if (isCalm || !chance.happens(0.1)) return { signal }
     const own = new AbortController()
     this.process.clock.after(chance.logBetween(0.1, this.plan.deadlineMs), () => own.abort())
     return { signal: own.signal }
@@ -165,6 +210,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
   /** Makes a call and records how it ends. Never rejects. */
   async call<T>(what: string, make: (call: Call<T>) => Promise<T>, { lasts = false } = {}): Promise<Call<T>> {
     const call = new Call<T>(this.scene, this.plan.name, what)
+    const uncertain = this.uncertain.filter(({ settledBy }) => settledBy === null)
     this.open.set(call, lasts)
     try {
       call.ending = { result: await make(call) }
@@ -174,6 +220,10 @@ export class Program extends SimulatedProgram<ServicePlan> {
       else this.world.verdict.crash(`${call.tag} ${what} has thrown ${error instanceof Error ? error.stack : error}`)
     }
     this.open.delete(call)
+    if (call.outcome === 'unknown') this.uncertain.push(call)
+    if (call.outcome === 'done' && call.settlesEarlier) for (const each of uncertain) each.settledBy ??= call
+    if (this.scene.isQuiet && call.error instanceof ParliamentError && isOutage(call.error.code) && !this.isEnding)
+      this.world.verdict.noProgress(`${call}, although nothing has failed: ${call.error.message}`)
     this.note(String(call), call.error?.message)
     if (this.open.size === 0) this.onSettled()
     return call
@@ -197,11 +247,53 @@ export class Program extends SimulatedProgram<ServicePlan> {
   }
 
   /** Repeats `step` with pauses until the program ends. Without `lasts`, it also stops when the faults end. */
-  async repeat(chance: Chance, step: () => Promise<unknown>, { lasts = false } = {}): Promise<void> {
+  async repeat(
+    chance: Chance,
+    step: () => Promise<unknown>,
+    { lasts = false, thinkMs = this.plan.thinkMs } = {},
+  ): Promise<void> {
     while (!this.isEnding && (lasts || !this.scene.isCalm)) {
       await step()
-      await this.wait(chance.waitMs(this.plan.thinkMs))
+      await this.wait(chance.waitMs(thinkMs))
     }
+  }
+
+  /**
+   * Runs `during`, in which the program relies on something until `signal` aborts.
+   * @param objection judges the last decree that had been applied while it did, and the time of that reliance
+   */
+  relying<T>(
+    call: Call,
+    signal: AbortSignal,
+    objection: (store: StoreModel, last: NonNullable<Reliance['last']>) => string | null,
+    during: () => Promise<T>,
+  ): Promise<T> {
+    // A frozen program cannot notice a loss. Fencing tokens protect its writes.
+    const reliance: Reliance = { isSafe: () => !signal.aborted && this.process.isUpToDate, last: null }
+    this.check(call, (_, store) => reliance.last && objection(store, reliance.last))
+    return this.world.timeline.whileRelying(reliance, during)
+  }
+
+  /** Relies on locks. Each must be held meanwhile. If one is freed or stolen, its signal must abort within the TTL. */
+  holding<T>(
+    call: Call,
+    tokens: HeldLocks['tokens'],
+    signal: AbortSignal,
+    value: string | undefined,
+    during: () => Promise<T>,
+  ) {
+    const objection = (store: StoreModel, { decree, at }: NonNullable<Reliance['last']>) => {
+      for (const [name, token] of Object.entries(tokens)) {
+        const isMine = (holder: Holder) => holder.token === token && isOwn(holder, value)
+        if (store.lockAfter(decree, name).holders.some(isMine)) continue
+        const taken = store.taken.findLast((each) => each.lock === name && each.decree <= decree && isMine(each))
+        if (taken === undefined || at - this.world.timeline.appliedAt(taken.decree) > this.scene.ttlMs / CLOCK_RATES[0])
+          return `it relied on ${name} with token ${token} at ${at} ms, and did not hold it after decree ${decree}`
+      }
+      return null
+    }
+    this.scene.grants.push(...Object.entries(tokens).map(([held, token]) => ({ held, token })))
+    return this.relying(call, signal, objection, during)
   }
 
   /** Decides at random whether the current callback has this flaw. */
@@ -238,9 +330,9 @@ export class Program extends SimulatedProgram<ServicePlan> {
   }
 
   /** Registers a check of `call` for the end of the run. @param objection returns what is wrong, or null */
-  check(call: Call, objection: (replay: Replay) => string | null): void {
-    this.scene.checks.push((replay) => {
-      const why = objection(replay)
+  check(call: Call, objection: Objection): void {
+    this.scene.checks.push((replay, store) => {
+      const why = objection(replay, store)
       return why === null ? null : `${call}: ${why}`
     })
   }

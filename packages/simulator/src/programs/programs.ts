@@ -1,15 +1,22 @@
+import type { KeyValueLaw } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { CLOCK_RATES } from '../faults/plan.js'
+import { StoreChecker } from '../checkers/store.js'
+import { checkWatches } from '../checkers/watches.js'
+import { CLOCK_RATES, type ProgramStrike } from '../faults/plan.js'
 import type { Chance } from '../world/chance.js'
 import type { PriestHost, World } from '../world/hosts.js'
-import { type ProgramPlan, SimulatedProgram } from '../world/programs.js'
+import { attempt, type ProgramPlan, SimulatedProgram, steady } from '../world/programs.js'
+import { SimulatedWatcher } from '../world/watchers.js'
 import { Consumers } from './consuming.js'
+import { contend } from './contending.js'
+import { keys, LONG_MS } from './keys.js'
 import { lead, locks, NODES, OFFICE, register, runOnce, type Terms } from './locking.js'
 import { ENDS, type Goal, Program, Scene } from './program.js'
-import { history, mirror, past } from './reading.js'
+import { history, mirror, past, read } from './reading.js'
 import { Replay } from './replay.js'
 import type { Job, ProgramsPlan, ServicePlan } from './services.js'
+import { share } from './sharing.js'
 import { CELLS, ORDERS, write } from './writing.js'
 
 /**
@@ -33,6 +40,8 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   private readonly running = new Map<ServicePlan, { readonly program: Program; readonly goals: readonly Goal[] }>()
   private readonly consumers = new Consumers()
   private readonly repairs: (() => void)[] = []
+  private readonly watchers = new Map<ServicePlan, SimulatedWatcher>()
+  private readonly stores = new Map<PriestHost, KeyValueLaw>()
   private readonly terms: Terms = new Map()
 
   constructor(world: World, { services, ttlMs }: ProgramsPlan, hosts: readonly PriestHost[], chance: Chance) {
@@ -42,6 +51,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     this.scene = new Scene(world, ttlMs)
     this.services = services
     this.hosts = hosts
+    for (const host of hosts) host.onStore = (store) => this.stores.set(host, store)
   }
 
   override begin(): void {
@@ -53,7 +63,17 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     this.scene.isCalm = true
     for (const repair of this.repairs) repair()
     for (const service of this.services) this.start(service)
-    for (const program of this.started) program.finish()
+    for (const program of [...this.started, ...this.watchers.values()]) program.finish()
+  }
+
+  /** Carries out an aimed fault. @param name a program, or for a handover a priest */
+  strike(strike: ProgramStrike, name: string, ms: number): void {
+    if (strike === 'handover') return void attempt(this.citizen.preside(name, { deadlineMs: Math.ceil(ms) }))
+    const program = this.started.find(({ plan }) => plan.name === name)
+    if (strike === 'client ends') return program?.endEarly()
+    if (program === undefined || program.plan.freezeEveryMs === null) return
+    program.process.pause()
+    this.world.scheduler.after(ms, () => program.process.resume())
   }
 
   private start(service: ServicePlan): void {
@@ -107,9 +127,20 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     if (job === 'mirror') return mirror(program, chance)
     if (job === 'consume') return this.consumers.consume(program, chance)
     if (job === 'register') return register(program, chance, service.name)
+    if (job === 'watch') return this.watch(service, chance)
     if (job === 'lead') lead(program, chance, this.terms)
-    else ({ write, history, past, locks, runOnce })[job](program, chance)
+    else ({ write, history, past, locks, runOnce, keys, share, read, contend })[job](program, chance)
     return undefined
+  }
+
+  /** Starts a watch of all keys beside a service. It outlasts the service's programs. */
+  private watch(service: ServicePlan, chance: Chance): Goal {
+    const urls = this.hosts.map(({ url }) => url)
+    const watcher =
+      this.watchers.get(service) ?? new SimulatedWatcher(this.world, steady(`${service.name}.w`), urls, chance)
+    if (!this.watchers.has(service)) watcher.begin()
+    this.watchers.set(service, watcher)
+    return async ({ decree }) => (watcher.decree >= decree ? null : 'its watch is behind')
   }
 
   /**
@@ -135,12 +166,27 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
           return missing && `${program.plan.name}: ${missing}`
         })
     for (const { program } of this.running.values()) program.end(this.chance.pick(ENDS))
+    for (const watcher of this.watchers.values()) watcher.close()
     await this.wait(0)
     await this.until(withinMs, async () => this.openCall(true))
     // Each new president restarts the lease timers, so wait again if the president has changed.
     const presidents = () => this.hosts.map(({ status }) => JSON.stringify(status?.ballot)).join()
-    for (let before = ''; before !== presidents(); await this.wait(leaseMs)) before = presidents()
+    for (let before = ''; before !== presidents(); await this.outlast(leaseMs)) before = presidents()
     world.trace.log(world.scheduler.now, '*', 'all programs have ended a TTL ago')
+  }
+
+  /** Waits for `ms`. To save time, a drill goes on as soon as nothing is left that has a short TTL. */
+  private async outlast(ms: number): Promise<void> {
+    const { isDrill, ttlMs } = this.scene
+    if (!isDrill) return await this.wait(ms)
+    const hasLeftovers = (store: KeyValueLaw) =>
+      store.isUnfinished ||
+      store.dueInMs(0) < LONG_MS[0] / 2 ||
+      [...store.leasesFrom(1)].some(({ ttl }) => ttl <= ttlMs)
+    for (let leftMs = ms; leftMs > 0; leftMs -= LOOK_MS / 2) {
+      await this.wait(LOOK_MS / 2)
+      if (![...this.stores.values()].some(hasLeftovers)) return
+    }
   }
 
   /** @returns a description of a pending call in a live program; null if there is none */
@@ -198,11 +244,26 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
 
   /** @param decrees the decrees passed when {@link conclude} returned @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
-    const { verdict, leases } = this.world
-    const replay = new Replay(decrees, level)
-    for (const why of [this.consumers.objection(replay), ...this.scene.checks.map((check) => check(replay))])
+    const { verdict, leases, timeline, plan } = this.world
+    const { ttlMs, freed } = this.scene
+    const checker = new StoreChecker(
+      timeline,
+      level,
+      Math.max(...plan.priests.map(({ clockRate }) => clockRate)),
+      verdict,
+    )
+    checker.check(decrees)
+    if (!verdict.isClean) return
+    const [replay, store] = [new Replay(decrees, level), checker.model]
+    for (const why of [this.consumers.objection(replay), ...this.scene.checks.map((check) => check(replay, store))])
       if (why !== null) verdict.wrong(why)
-    leases.check(decrees, level)
+    leases.check(decrees, level, (lease) => (store.leases.after(lease, lease) ?? 0) > ttlMs)
+    checkWatches([...this.watchers.values()], decrees, level, verdict)
+    for (const holder of store.taken)
+      if (store.operations.get(holder.decree)?.op !== 'steal' && !freed.some((names) => names(holder)))
+        verdict.wrong(`decree ${holder.decree} frees ${holder.lock} of lease ${holder.lease}, which no call has named`)
+    for (const [key, { ttl }] of store.keys.allAfter(replay.last))
+      if (ttl !== null && ttl.ms <= ttlMs) verdict.wrong(`${key} is still there, although its TTL is long over`)
     for (const key of replay.stateAfter(replay.last, { prefix: NODES }).keys())
       verdict.wrong(`${key} is still there a TTL after its program has ended`)
   }

@@ -1,8 +1,11 @@
-import type { HistoryReach, Mirror } from '@paxon/citizen'
+import type { Entry, Got, HistoryReach, Mirror } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
+import { shown as asRead, byName, difference } from '../checkers/store-model.js'
 import type { Chance } from '../world/chance.js'
+import { KEYS } from './keys.js'
 import { type Call, type Goal, OwnError, type Program } from './program.js'
-import type { Keys } from './replay.js'
+import { isWithin, type Keys } from './replay.js'
+import { lockStatus, POOLS } from './sharing.js'
 import { CELLS, drawCell, ORDERS } from './writing.js'
 
 /**
@@ -116,4 +119,57 @@ export function past(program: Program, chance: Chance): void {
 export function checkGone(program: Program, call: Call): void {
   const isGone = call.error instanceof ParliamentError && call.error.code === 'STATE_GONE'
   if (isGone && program.scene.hasWholeHistory) program.wrong(call, 'each history has all changes')
+}
+
+/** Starts the job that reads keys, lists and locks at every level. Each answer must show the state that it names. */
+export function read(program: Program, chance: Chance): void {
+  const { citizen } = program
+  /** The highest decree in an answer to this job. */
+  let seen = 0
+  const get = (call: Call<Got>) => {
+    const key = chance.pick([drawCell(chance), `${KEYS}a`, `${KEYS}n1`])
+    const level = chance.pick(['linearizable', 'decree', 'at-least', 'local'] as const)
+    const least = Math.max(seen, level === 'local' ? 0 : call.after)
+    call.settlesEarlier = level === 'linearizable' || level === 'decree'
+    program.mustSettle(call)
+    program.check(call, (_, store) => {
+      if (call.result === undefined) return null
+      const { decree, by: _by, ...got } = call.result
+      const entry = store.keys.after(decree, key)
+      if (decree < least) return `a ${level} read must include decree ${least}`
+      return difference(got, { ...asRead(entry), lease: entry?.lease ?? undefined })
+    })
+    return citizen.get(key, {
+      ...program.limits(chance),
+      level,
+      atLeast: level === 'at-least' ? call.after : undefined,
+    })
+  }
+  const pages = async (call: Call<{ readonly decree: number }>) => {
+    const range = { prefix: chance.pick(['', CELLS, ORDERS, KEYS]) }
+    const got: Entry[] = []
+    let limit = chance.integer(1, 4)
+    let page = await citizen.page(range, { ...program.limits(chance), limit })
+    const { decree } = page
+    for (got.push(...page.entries); page.next !== null; got.push(...page.entries)) {
+      await program.wait(chance.logBetween(0.1, 100))
+      limit *= 3
+      page = await citizen.page(range, { ...program.limits(chance), limit, after: page.next })
+    }
+    program.check(call, (_, store) => {
+      const all = store.keys.allAfter(decree).filter(([key]) => isWithin(range, key))
+      const right = all.sort(byName).map(([key, { value, version }]) => ({ key, value, version }))
+      return decree < call.after ? `decree ${call.after} had passed before it began` : difference(got, right)
+    })
+    return { decree }
+  }
+  void program.repeat(chance, async () => {
+    const { result } = await chance.pick([
+      () => program.call('get', get),
+      () => program.call('get', get),
+      () => program.call('page', pages),
+      () => lockStatus(program, chance, `${POOLS}1`),
+    ])()
+    seen = Math.max(seen, result?.decree ?? 0)
+  })
 }

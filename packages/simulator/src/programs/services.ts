@@ -37,6 +37,8 @@ export interface ServicePlan {
 }
 
 export const JOBS = ['write', 'mirror', 'history', 'past', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
-export type Job = (typeof JOBS)[number]
+/** The jobs that only drills have. */
+export const DRILL_JOBS = ['keys', 'share', 'read', 'watch', 'contend'] as const
+export type Job = (typeof JOBS | typeof DRILL_JOBS)[number]
 
 export type Flaw = 'is slow' | 'throws' | 'catches everything' | 'writes too much' | 'ignores its signal'

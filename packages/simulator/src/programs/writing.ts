@@ -35,6 +35,7 @@ const plain: Write = (program, chance, options, lock) => {
   const what = chance.pick(['put', 'put with a TTL', 'cas', 'transact'] as const)
   return program.call<unknown>(what, (call) => {
     program.mustSettle(call)
+    call.settlesEarlier = true
     const { tag } = call
     const key = what !== 'cas' && chance.happens(0.5) ? drawCell(chance) : ORDERS + tag
     const attempt = new Attempt(tag, lock)

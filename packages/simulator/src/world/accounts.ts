@@ -1,6 +1,7 @@
 import type { AccountAccess, CallOptions } from '@paxon/citizen'
 import { DISOWNING_LEVEL, endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
 import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.js'
+import { difference } from '../checkers/store-model.js'
 import type { Plan } from '../faults/plan.js'
 import { planOfPrograms } from '../programs/plan.js'
 import { Chance } from './chance.js'
@@ -137,7 +138,15 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
       const { decree } = await accounts.finishRotation(name, { ...options, force: true })
       return this.ended(secrets.slice(0, -1), decree)
     }
-    if (step === 'limit') return (await accounts.set(name, { rate: this.chance.pick([2, 20, null]) }, options)).decree
+    if (step === 'limit') {
+      const { chance, world } = this
+      const more = world.plan.drill && { bandwidth: chance.pick([2_048, null]), read: [`open/${++this.count}/`] }
+      const settings = { rate: chance.pick([2, 20, null]), ...more }
+      const { decree, account } = await accounts.set(name, settings, options)
+      const why = difference(account, { ...account, ...settings })
+      if (why !== null) world.verdict.wrong(`after decree ${decree} the account is ${why}`)
+      return decree
+    }
     if (step !== 'widen') team.from += 1
     team.to += 1
     const write = Array.from({ length: team.to - team.from + 1 }, (_, i) => prefixOf(team, team.from + i))

@@ -48,9 +48,8 @@ export class Chance {
 
   /** @throws RangeError if the list is empty */
   pick<T>(from: readonly T[]): T {
-    const picked = from[Math.floor(this.next() * from.length)]
-    if (picked === undefined) throw new RangeError('cannot pick from an empty list')
-    return picked
+    if (from.length === 0) throw new RangeError('cannot pick from an empty list')
+    return from[Math.floor(this.next() * from.length)] as T
   }
 
   shuffled<T>(all: readonly T[]): T[] {

@@ -219,8 +219,11 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   private async call(command: number, deadlineMs = this.isFinished ? 5 * CALL_MS : CALL_MS): Promise<unknown> {
     const token = `call ${++this.calls}`
     try {
-      const body = callBody('command', `pay${command}`, [token])
-      const { result } = fieldsIn((await this.citizen.propose(body, { deadlineMs })).answer)
+      const result =
+        this.world.plan.drill === undefined
+          ? fieldsIn((await this.citizen.propose(callBody('command', `pay${command}`, [token]), { deadlineMs })).answer)
+              .result
+          : await this.citizen.law({ deadlineMs }).commands[`pay${command}`]?.(token)
       this.world.trace.log(this.world.scheduler.now, 'team', `${token} of pay${command} → ${result ?? 'not in force'}`)
       this.told.set(token, result)
       return result

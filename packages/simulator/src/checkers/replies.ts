@@ -1,0 +1,145 @@
+import {
+  type DecreeEnvelope,
+  type DecreeOutcome,
+  decodeEnvelope,
+  isVoiding,
+  type Law,
+  LawExecutor,
+  voidedIn,
+} from '@paxon/law'
+import { type Decree, sameDecree } from '@paxon/synod'
+import { type Answer, decodeSessionId } from '@paxon/wire'
+import type { Verdict } from '../outcome.js'
+import { type Exchange, idOf, type Timeline } from './timeline.js'
+
+/**
+ * Checks every reply of every priest against the decrees. The outcome of a call is not enough: a retry that succeeds
+ * hides a false "nothing was written", and the library discards many answers.
+ *
+ * @param law a fresh instance of the priests' law
+ */
+export function checkReplies(
+  timeline: Timeline,
+  decrees: readonly Decree[],
+  level: number,
+  law: Law,
+  verdict: Verdict,
+) {
+  const executor = new LawExecutor(law, { seats: [], alpha: 1, level })
+  const sessions = new SessionChecker(timeline)
+  const answered = new Map<number, (readonly [Exchange, Answer])[]>()
+  for (const exchange of timeline.exchanges) {
+    const [reply, second] = exchange.replies
+    if (second !== undefined)
+      verdict.wrong(
+        `${textOfExchange(exchange)} has got two replies: ${[reply, second].map((each) => (each?.type === 'error' ? each.code : each?.type))}`,
+      )
+    if (reply?.type === 'answer') answered.set(reply.decree, [...(answered.get(reply.decree) ?? []), [exchange, reply]])
+  }
+  for (let number = 0; number <= decrees.length && verdict.isClean; number++) {
+    const decree = decrees[number - 1]
+    const outcome = decree === undefined ? null : executor.apply(number, decree)
+    const envelope = decree?.length ? decodeEnvelope(decree) : null
+    if (envelope?.kind === 'forget') sessions.forget(envelope.upTo)
+    const why = envelope?.kind === 'decree' && outcome !== null ? sessions.objection(number, envelope, outcome) : null
+    if (why !== null) verdict.wrong(`decree ${number} ${why}`)
+    for (const [exchange, answer] of answered.get(number) ?? []) {
+      const { request } = exchange
+      const why =
+        request.type === 'inquiry'
+          ? objectionToRead({ ...exchange, request }, answer, executor)
+          : request.type === 'session'
+            ? sessions.objectionToOpening(answer, outcome)
+            : sessions.objectionToAnswer(request, answer)
+      if (why !== null) verdict.wrong(`${textOfExchange(exchange)} was answered as of decree ${number}, but ${why}`)
+    }
+  }
+}
+
+type Request<Type> = Extract<Exchange['request'], { type: Type }>
+
+const textOfExchange = ({ priest, request, arrivedAt }: Exchange): string =>
+  `the ${request.type} ${'body' in request ? shown(request.body) : ''} to ${priest} at ${arrivedAt.toFixed(1)} ms`
+
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
+const shown = (bytes: Uint8Array): string => textOf(bytes.subarray(0, 300))
+
+function objectionToRead({ request, after }: Exchange<Request<'inquiry'>>, answer: Answer, executor: LawExecutor) {
+  if (request.copy !== undefined) return null
+  if (answer.decree < request.seen) return `its client had seen decree ${request.seen}`
+  const isFresh = request.level === 'linearizable' || request.level === 'decree'
+  if (isFresh && answer.decree < after) return `a priest had answered with decree ${after} before it arrived`
+  // The answer to a request for a turn has another format. The programs check what they make of it.
+  if (request.turn !== undefined) return null
+  const right = executor.inquire(request.body)
+  if (right.kind !== 'answered' || withoutTimes(right.bytes) === withoutTimes(answer.body)) return null
+  return `it says ${shown(answer.body)} instead of ${shown(right.bytes)}`
+}
+
+/** A priest counts the remaining time of a key by its own clock. */
+const withoutTimes = (answer: Uint8Array): string => textOf(answer).replace(/"ttlMs":\d+/g, '"ttlMs"')
+
+/** Checks the rules of sessions without trusting the law's record of them. */
+class SessionChecker {
+  private readonly timeline: Timeline
+  private readonly applied = new Map<string, { readonly number: number; readonly answer: Uint8Array }>()
+  private readonly acked = new Map<number, number>()
+  private readonly voided = new Set<string>()
+  private readonly opened = new Set<number>()
+  /** The answers of decrees up to this one may have been dropped. */
+  private forgotten = 0
+
+  constructor(timeline: Timeline) {
+    this.timeline = timeline
+  }
+
+  forget(upTo: number): void {
+    this.forgotten = Math.max(this.forgotten, upTo)
+  }
+
+  objection(number: number, write: DecreeEnvelope, outcome: DecreeOutcome): string | null {
+    const { session, seq } = write
+    const id = idOf(write)
+    if (outcome.kind !== 'answered' && outcome.kind !== 'acknowledged') return null
+    const acked = Math.max(this.acked.get(session) ?? 0, write.acked)
+    this.acked.set(session, acked)
+    if (isVoiding(write)) for (const each of voidedIn(write.body)) this.voided.add(idOf({ session, seq: each }))
+    const [first, isGivenUp] = [this.applied.get(id), seq <= acked || this.voided.has(id)]
+    if (outcome.kind === 'acknowledged')
+      return isGivenUp || this.forgotten > 0 ? null : `drops the write ${id}, which its client has not given up`
+    if (first !== undefined)
+      return outcome.number === first.number && sameDecree(outcome.bytes, first.answer)
+        ? null
+        : `repeats the write ${id} of decree ${first.number}, and does not give its answer`
+    if (isGivenUp) return `applies the write ${id}, which its client had given up`
+    this.applied.set(id, { number, answer: outcome.bytes })
+    return this.objectionToPassing(number, write)
+  }
+
+  /** Some attempt must have caused the decree: one that had arrived by its proposal, and was not denied any effect. */
+  private objectionToPassing(number: number, write: DecreeEnvelope): string | null {
+    const { timeline } = this
+    const proposedAt = timeline.proposedAt(write) ?? timeline.appliedAt(number)
+    const attempts = timeline.attemptsOf(write).filter(({ arrivedAt }) => arrivedAt <= proposedAt)
+    const denials = attempts.flatMap(({ priest, replies: [reply] }) =>
+      reply?.type === 'error' && reply.outcome === 'none' ? [`${priest} (${reply.code})`] : [],
+    )
+    if (attempts.length === 0 || denials.length < attempts.length) return null
+    return `applies ${shown(write.body)}, which was said to have no effect by ${denials.join(', ')}`
+  }
+
+  objectionToAnswer(write: Request<'petition'>, { decree, body }: Answer): string | null {
+    if (isVoiding(write)) return (this.acked.get(write.session) ?? -1) >= write.acked ? null : 'nothing was voided'
+    const first = this.applied.get(idOf(write))
+    if (first?.number !== decree) return `the write ${idOf(write)} is decree ${first?.number ?? '(none so far)'}`
+    return sameDecree(first.answer, body) ? null : `it says ${shown(body)} instead of ${shown(first.answer)}`
+  }
+
+  objectionToOpening({ decree, body }: Answer, outcome: DecreeOutcome | null): string | null {
+    const id = decodeSessionId(body) ?? decree
+    if (outcome?.kind !== 'session' || (outcome.id ?? decree) !== id) return `that decree does not open session ${id}`
+    if (this.opened.has(id)) return `another request has got session ${id} too`
+    this.opened.add(id)
+    return null
+  }
+}

@@ -1,0 +1,207 @@
+import {
+  type Change,
+  type DecreeEnvelope,
+  decodeEnvelope,
+  getQuestion,
+  isRenewal,
+  type KeyValueLaw,
+  LawExecutor,
+  type LockState,
+  type Operation,
+  type RenewAnswer,
+  readOnceRefusal,
+  readOperation,
+} from '@paxon/law'
+import { type Decree, sameDecree } from '@paxon/synod'
+import type { Verdict } from '../outcome.js'
+import { bodyOf, readJson, reportingKeyValueLaw } from '../world/law.js'
+import { difference, type Entry, mayGrant, permitsOf, StoreModel, shown } from './store-model.js'
+import { idOf, type Timeline } from './timeline.js'
+
+/** The replay continues from its own snapshot this often, so that anything that a snapshot omits shows soon. */
+const RESTORE_EVERY = 23
+/** The law counts whole milliseconds. */
+const ROUNDING_MS = 2
+
+/**
+ * Replays the decrees in the built-in law and in a {@link StoreModel}, and compares each answer and each change. It
+ * also checks that no lease and no key runs out of time faster than the priests' clocks allow.
+ */
+export class StoreChecker {
+  readonly model = new StoreModel()
+  private readonly timeline: Timeline
+  private readonly level: number
+  private readonly verdict: Verdict
+  private readonly clockRate: number
+  private law: KeyValueLaw
+  private executor: LawExecutor
+  private changes: readonly Change[] = []
+  /** The decree of each write, by session and number. */
+  private readonly written = new Map<string, number>()
+  /** By decree, when the first attempt of its write arrived. */
+  private readonly askedAt = new Map<number, number>()
+  /** By lease, when the last renewal arrived that a priest has confirmed. */
+  private readonly renewedAt = new Map<number, number>()
+  /** The least remaining time that each TTL has shown. */
+  private readonly leftMs = new WeakMap<object, number>()
+  private hasLimits = false
+  private hasForgotten = false
+
+  /** @param clockRate the speed of the fastest clock among the priests */
+  constructor(timeline: Timeline, level: number, clockRate: number, verdict: Verdict) {
+    this.timeline = timeline
+    this.level = level
+    this.clockRate = clockRate
+    this.verdict = verdict
+    ;[this.law, this.executor] = this.newLaw()
+    for (const { request, replies, arrivedAt } of timeline.exchanges) {
+      if (request.type !== 'inquiry' || replies[0]?.type !== 'answer' || !isRenewal(request.body)) continue
+      for (const renewed of readJson<Partial<RenewAnswer>>(replies[0].body).leases ?? [])
+        if (renewed !== null) this.renewedAt.set(renewed.lease, arrivedAt)
+    }
+  }
+
+  private newLaw(): [KeyValueLaw, LawExecutor] {
+    const law = reportingKeyValueLaw(
+      (leases, number) => this.expired(number, leases),
+      () => {},
+    )
+    law.onChanges = (_, changes) => {
+      this.changes = changes
+    }
+    return [law, new LawExecutor(law, { seats: [], alpha: 1, level: this.level })]
+  }
+
+  check(decrees: readonly Decree[]): void {
+    for (const [index, decree] of decrees.entries()) {
+      const number = index + 1
+      this.changes = []
+      const outcome = this.executor.apply(number, decree)
+      const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
+      this.hasForgotten ||= envelope?.kind === 'forget'
+      if (envelope?.kind === 'sweep') this.swept(number)
+      if (envelope?.kind === 'decree' && outcome.kind === 'answered' && outcome.number === number)
+        this.applied(number, envelope, outcome.bytes)
+      this.compareChanges(number)
+      if (number % RESTORE_EVERY === 0) this.restore(number)
+      if (!this.verdict.isClean) return
+    }
+  }
+
+  private applied(number: number, write: DecreeEnvelope, bytes: Uint8Array): void {
+    const { session, acked, body } = write
+    this.written.set(idOf(write), number)
+    this.askedAt.set(number, this.timeline.attemptsOf(write)[0]?.arrivedAt ?? 0)
+    const operation = readOperation(body, this.executor.level)
+    const answer = readJson<{ refused?: unknown; ok?: boolean }>(bytes)
+    // Other checkers judge repeats of tagged writes and refusals for lack of room. Here they must change nothing.
+    const lacksRoom = this.hasLimits && /bytes/.test(`${answer.refused}`)
+    if (typeof operation === 'string' || lacksRoom || readOnceRefusal(bytes) !== null) return
+    this.hasLimits ||= operation.op === 'limit' || operation.op === 'limitPrefix'
+    // A chained write may also fail because the answer to its predecessor was dropped.
+    const decreeOf = (seq: number) =>
+      !answer.ok && (seq <= acked || this.hasForgotten) ? undefined : this.written.get(idOf({ session, seq }))
+    const right = this.model.apply(number, operation, decreeOf)
+    if (right !== null) this.expect(number, `the answer to ${textOfOperation(operation)}`, answer, right)
+  }
+
+  private expired(number: number, leases: readonly number[]): void {
+    const { model } = this
+    for (const lease of leases) {
+      const since = Math.max(this.askedAt.get(lease) ?? 0, this.renewedAt.get(lease) ?? 0)
+      const [ttlMs, ageMs] = [model.leases.after(number, lease), this.ageAt(number, since)]
+      if (ttlMs === null || ageMs < ttlMs)
+        this.verdict.wrong(`decree ${number} ends lease ${lease} of ${ttlMs} ms, which was renewed ${ageMs} ms ago`)
+      model.end(number, lease)
+    }
+    for (const [name, lock] of model.locks.allAfter(number)) if (mayGrant(lock)) model.grant(number, name, lock)
+  }
+
+  /** Checks the time that each key has left, so that a clock that runs fast shows long before a key expires. */
+  private swept(number: number): void {
+    const gone = new Set(this.changes.flatMap((change) => ('key' in change ? [change.key] : [])))
+    for (const [key, { ttl }] of this.model.keys.allAfter(number)) {
+      if (ttl === null) continue
+      const leftMs = gone.has(key) ? 0 : this.leftOf(key)
+      const ageMs = this.ageAt(number, this.askedAt.get(ttl.from) ?? 0)
+      if (leftMs + ageMs < ttl.ms || leftMs > (this.leftMs.get(ttl) ?? Number.POSITIVE_INFINITY))
+        this.verdict.wrong(`decree ${number} leaves ${key} ${leftMs} ms of ${ttl.ms}, ${ageMs} ms after its write`)
+      this.leftMs.set(ttl, leftMs)
+      if (gone.has(key)) this.model.keys.set(number, key, null)
+    }
+  }
+
+  /** A key's remaining time as of the last sweep. */
+  private leftOf(key: string): number {
+    return readJson<{ ttlMs?: number }>(this.law.query(getQuestion(key))).ttlMs ?? 0
+  }
+
+  /** The most time that a priest can have measured from `since` until a decree took effect. */
+  private ageAt(number: number, since: number): number {
+    return Math.ceil((this.timeline.appliedAt(number) - since) * this.clockRate) + ROUNDING_MS
+  }
+
+  private compareChanges(number: number): void {
+    const { keys, locks } = this.model
+    const told = this.changes.flatMap((change) => ('key' in change ? [[change.key, change.value] as const] : []))
+    const right = [...keys.changedBy(number)].map(([key, entry]) => [key, entry?.value ?? null] as const)
+    if (told.length + right.length > 0) this.expect(number, 'its changes', new Map(told), new Map(right))
+    for (const [key, entry] of keys.changedBy(number)) this.compareKey(number, key, entry)
+    const toldLocks = this.changes.flatMap((change) => ('lock' in change ? [change.lock] : []))
+    for (const name of new Set([...toldLocks, ...locks.changedBy(number).keys()])) {
+      this.compareLock(number, name)
+      const [before, after] = [number - 1, number].map((each) => this.model.lockAfter(each, name).holders)
+      if (!toldLocks.includes(name)) this.expect(number, `holders of ${name} that no watch is told of`, after, before)
+    }
+  }
+
+  private compareKey(number: number, key: string, entry: Entry | null): void {
+    const stored = this.ask<{ ttlMs?: number }>(getQuestion(key))
+    this.expect(number, key, stored, { ...shown(entry), lease: entry?.lease ?? undefined })
+    if (entry?.ttl == null) return
+    const { ttl } = entry
+    const leftMs = this.leftOf(key)
+    if (ttl.from === number ? (stored.ttlMs ?? 0) > ttl.ms : leftMs !== this.leftMs.get(ttl))
+      this.verdict.wrong(
+        `after decree ${number}, ${key} has ${stored.ttlMs} ms left of the ${ttl.ms} that it was given`,
+      )
+    this.leftMs.set(ttl, leftMs)
+  }
+
+  private compareLock(number: number, name: string): void {
+    const view = (places: readonly { lease: number; value: string; token?: number; shared?: boolean }[]) =>
+      places.map(({ lease, value, token, shared }) => [lease, value, token, shared === true])
+    const [got, right] = [this.ask<LockState>(bodyOf({ lock: name })), this.model.lockAfter(number, name)]
+    this.expect(
+      number,
+      `the lock ${name}`,
+      [view(got.holders), view(got.waiting), got.permits],
+      [view(right.holders), view(right.waiting), right.holders.length === 0 ? null : permitsOf(right)],
+    )
+  }
+
+  private restore(number: number): void {
+    const snapshot = this.executor.snapshot()
+    ;[this.law, this.executor] = this.newLaw()
+    this.executor.restore(snapshot)
+    if (!sameDecree(snapshot, this.executor.snapshot()))
+      this.verdict.wrong(`the snapshot of decree ${number} changes when it is restored and saved again`)
+    const { keys, locks, leases } = this.model
+    for (const [key, entry] of keys.allAfter(number))
+      if (entry.lease !== null || entry.ttl !== null) this.compareKey(number, key, entry)
+    for (const [name] of locks.allAfter(number)) this.compareLock(number, name)
+    const living = [...this.law.leasesFrom(1)].map(({ lease, ttl }) => [lease, ttl])
+    this.expect(number, 'the leases', living, leases.allAfter(number))
+  }
+
+  private ask<Answer>(question: Uint8Array): Answer {
+    return readJson<Answer>(this.law.query(question, this.executor.time))
+  }
+
+  private expect(number: number, what: string, got: unknown, right: unknown): void {
+    const why = difference(got, right)
+    if (why !== null) this.verdict.wrong(`decree ${number} gives as ${what}: ${why}`)
+  }
+}
+
+const textOfOperation = (operation: Operation): string => JSON.stringify(operation).slice(0, 600)
