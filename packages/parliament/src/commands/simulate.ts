@@ -40,7 +40,7 @@ export const simulate = command({
   examples: [
     ['simulate --seed 7 --verbose', 'one parliament, with everything that happens'],
     ['simulate --seed 1 --seeds 1000', 'a thousand; each failure is printed with the line that replays it'],
-    ['simulate --drills --seeds 300', 'a minute of short runs that test locks, leases, TTLs and retries'],
+    ['simulate --drills --seeds 200', 'a minute of short runs that test locks, leases, TTLs and retries'],
   ],
   run: async ({ values: { seed, seeds, jobs, programs, drills, verbose }, json }) => {
     const runs = drills ? 'drills' : programs ? 'programs' : 'whole'
