@@ -262,6 +262,32 @@ describe('after a change of the roll', () => {
     expect(report).toMatchObject({ isReady: true, dialled: SEATS, priests: [{ name: 'beta' }, { name: 'gamma' }] })
   })
 
+  test("a priest that has taken over a removed one's address, and is shut out, is asked there", async () => {
+    const peers = [
+      ...['alpha', 'beta'].map((name) => ({ name, url: urlOf(name), isConnected: true })),
+      ...['delta', 'epsilon'].map((name) => ({ name, url: urlOf('machine'), isConnected: false })),
+    ]
+    const machines = { ...everywhere({ peers }), machine: { secrets: [THIRD] } }
+    const report = await check(machines, { seats: ['alpha', 'beta', 'epsilon'], removed: ['gamma', 'delta'] })
+    expect(report.dialled).toEqual(['alpha', 'beta', 'machine'])
+  })
+
+  test('the file gets the address at which peers are connected, although an older one still answers', async () => {
+    const peersWith = (url: string, isConnected: boolean) => [
+      ...['alpha', 'gamma', 'delta'].map((name) => ({ name, url: urlOf(name), isConnected: true })),
+      { name: 'beta', url, isConnected },
+    ]
+    const moved = { peers: peersWith(urlOf('moved'), true) }
+    const machines = { alpha: moved, beta: moved, delta: moved, gamma: { peers: peersWith(urlOf('beta'), false) } }
+    const { config } = await check(machines, { seats: [...SEATS, 'delta'] })
+    expect(JSON.stringify(config)).toContain(urlOf('moved'))
+  })
+
+  test('all priests of the largest roll are found', async () => {
+    const seats = [...SEATS, ...Array.from({ length: 61 }, (_, index) => `priest-${index}`)]
+    expect((await check({}, { seats })).dialled).toEqual(seats.toSorted())
+  })
+
   test('an address that no priest tells is named, and a roll that still changes gives no file', async () => {
     expect((await check(everywhere({ tellsNoCharter: true }), roll)).text).toMatch(/address of delta/)
     expect(await check({}, { ...roll, wanted: ['alpha', 'gamma'] })).toMatchObject({ config: null })

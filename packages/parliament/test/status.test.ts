@@ -299,6 +299,25 @@ test('a frozen priest is shown at the address that keeps us waiting, not at one 
   expect(await frozenAt('ws://127.0.0.1:2')).toEqual(['ws://127.0.0.1:2'])
 })
 
+test('a priest is shown as missing although all advertise one load balancer, which does not answer', async () => {
+  const balancer = 'ws://balancer:1'
+  const { ask } = world({ [all.alpha]: ALPHA, [all.beta]: BETA }, { alpha: balancer, beta: balancer, gamma: balancer })
+  const lines = await statusLines(addresses([all.alpha, all.beta]), ask)
+  expect(lines.map(({ name, pid }) => [name, pid])).toEqual([
+    ['alpha', 1],
+    ['beta', 1],
+    ['gamma', null],
+  ])
+})
+
+test('a priest with an empty disk does not hide the priest of the same name in the parliament', async () => {
+  const fresh = world({ 'ws://fresh:1': BETA }, {})
+  const founded = world({ [all.alpha]: ALPHA, [all.beta]: BETA }, { alpha: all.alpha, beta: all.beta }, 'aa')
+  const ask = (url: string) => (url === 'ws://fresh:1' ? fresh : founded).ask(url)
+  const lines = await statusLines(addresses(['ws://fresh:1', all.alpha]), ask)
+  expect(lines.map(({ url }) => url)).toEqual([all.alpha, all.beta, 'ws://fresh:1'])
+})
+
 describe('of two parliaments that both have an alpha and a beta', () => {
   const near = { alpha: 'ws://near:1', beta: 'ws://near:2' }
   const far = { alpha: 'ws://far:1', beta: 'ws://far:2' }

@@ -5,7 +5,11 @@ const priest = (name: string, named: readonly NamedAddress[], parliament = 'p'):
   parliament,
   named,
 })
-const at = (name: string, url = `ws://${name}`, isConnected = false): NamedAddress => ({ name, url, isConnected })
+const at = (name: string, url = `ws://${name}`, isConnected?: true): NamedAddress => ({
+  name,
+  url,
+  ...(isConnected && { isConnected }),
+})
 
 async function surveyed(world: Record<string, Introduction>, given: string[], more = {}) {
   const asked: string[] = []

@@ -46,7 +46,7 @@ export async function findPriests(local: LocalCharter, given: readonly string[],
   return known()
 }
 
-/** The addresses at which priests dial each other come before those for clients. A charter always has TLS. */
+/** A priest names the addresses at which priests dial each other, and those for clients. A charter always has TLS. */
 function introductionIn({ status, loaded, answers }: Visit): Introduction | null {
   if (status === null) return null
   const peers = (loaded?.peers ?? []).flatMap(({ url, ...peer }) => (url === null ? [] : { ...peer, url }))
@@ -79,11 +79,7 @@ function knownFrom(survey: Survey<Visit>, { founders }: LocalCharter, given: rea
   const peers = heard.flatMap(({ loaded }) => loaded?.peers ?? [])
   const places = survey.addresses(({ name }) => !removed.includes(name))
   const urlsOf = (name: string) => places.ownOf(name)
-  const dialled = (name: string) =>
-    urlsOf(name).find((url) => peers.some((one) => one.name === name && withTls(one.url ?? '') === url))
-  const addresses = new Map(
-    peers.flatMap(({ name }) => [dialled(name) ?? []].flat().map((url) => [name, url] as const)),
-  )
+  const addresses = places.dialled
 
   const connected = peers.flatMap(({ name, isConnected }) => (isConnected ? name : []))
   const answering: string[] = heard.flatMap(({ status }) => status?.name ?? [])
@@ -92,7 +88,8 @@ function knownFrom(survey: Survey<Visit>, { founders }: LocalCharter, given: rea
     const refused = own.find(isShutOutAt)
     return [...own, ...heard].find(({ status }) => status?.name === name) ?? refused ?? own[0]
   }
-  const isShunned = (url: string) => removed.some((name) => urlsOf(name).includes(url))
+  const shunned = removed.flatMap(urlsOf)
+  const isShunned = (url: string) => shunned.includes(url)
   const all = [...new Set([...needed, ...connected, ...answering, ...addresses.keys()])].filter(
     (name) => !removed.includes(name),
   )
@@ -105,7 +102,7 @@ function knownFrom(survey: Survey<Visit>, { founders }: LocalCharter, given: rea
     priests: new Map(names.map((name) => [name, visitOf(name)])),
     addresses,
     removed,
-    away: all.filter((name) => !counts(name)),
+    away: all.filter((name) => !counts(name)).sort(),
     isShunned,
     /** A priest without a president may have a stale roll that misses a removal. */
     isCurrent: roll !== null && heard.some(({ status }) => status?.president != null),

@@ -11,7 +11,7 @@ import { secretFrom } from '../input/secret-file.js'
 import { warningsOnStderr } from '../reloading/certificates.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
-import { type Addresses, type Identity, mayBeSame, namedIn, Survey } from './survey.js'
+import { type Addresses, namedIn, Survey } from './survey.js'
 
 // Asks each priest of a parliament for its status.
 
@@ -82,6 +82,17 @@ export async function statusLines(
   const sortKey = ({ name, url }: StatusLine) => `${name ?? url} ${url}`
   return [...reached.values(), ...missing].sort((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
 }
+
+/** Identifies a priest; the same name may occur in several parliaments. Null means unknown. */
+interface Identity {
+  readonly parliament: string | null
+  readonly name: string | null
+}
+
+const mayBeSame = (one: Identity, other: Identity): boolean =>
+  one.name !== null &&
+  one.name === other.name &&
+  (one.parliament === other.parliament || one.parliament === null || other.parliament === null)
 
 const isStatus = (answer: StatusAnswer | string | null): answer is StatusAnswer =>
   answer !== null && typeof answer !== 'string'

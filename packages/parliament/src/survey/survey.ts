@@ -14,7 +14,7 @@ export interface Introduction {
 export interface NamedAddress {
   readonly name: string
   readonly url: string
-  /** Whether the priest that names this address is connected to it. */
+  /** For an address that priests dial: whether the one that names it is connected. Undefined for any other. */
   readonly isConnected?: boolean
 }
 
@@ -30,7 +30,15 @@ export const introductionIn = ({ welcome }: PriestAnswer): Introduction | null =
  * names may be unreachable from here. One at which the priest has answered may be a load balancer's, unless it is also
  * named for that priest.
  */
-const EVIDENCE = ['in a file', 'named', 'named by a peer', 'used before', 'answered', 'answered and named'] as const
+const EVIDENCE = [
+  'in a file',
+  'named',
+  'dialled by a peer',
+  'reached by a peer',
+  'used before',
+  'answered',
+  'answered and named',
+] as const
 
 interface Claim extends Omit<Introduction, 'named'> {
   readonly url: string
@@ -72,7 +80,7 @@ export class Survey<Answer> {
       this.asked.set(url, { answer: await this.options.ask(url) })
       await this.ask(next(), next)
     }
-    await Promise.all(urls.map(visit))
+    await Promise.all([...new Set(urls)].map(visit))
   }
 
   /** Judges the answers so far. @param counts whether to believe a priest */
@@ -84,11 +92,14 @@ export class Survey<Answer> {
     })
     const claimsOf = (all: readonly NamedAddress[], evidence: Claim['evidence']) =>
       all.map(({ name, url }): Claim => ({ name, url, parliament: null, evidence }))
-    const named = heard.flatMap(({ named, parliament }) =>
-      named.map(({ name, url, isConnected }): Claim => {
-        return { name, parliament, url: learntAddress(given, url), evidence: isConnected ? 'named by a peer' : 'named' }
-      }),
-    )
+    // Every priest names all others, so drop the repetitions before anything compares claims.
+    const distinct = new Map<string, Claim>()
+    for (const { named, parliament } of heard)
+      for (const { name, url, isConnected } of named) {
+        const evidence = isConnected === undefined ? 'named' : isConnected ? 'reached by a peer' : 'dialled by a peer'
+        distinct.set(`${parliament} ${name} ${url} ${evidence}`, { name, parliament, url, evidence })
+      }
+    const named = [...distinct.values()].map((claim) => ({ ...claim, url: learntAddress(given, claim.url) }))
     const answered = heard.map(({ name, parliament, url }): Claim => {
       const isNamed = named.some((claim) => claim.name === name && claim.url === url)
       return { name, parliament, url, evidence: isNamed ? 'answered and named' : 'answered' }
@@ -104,7 +115,7 @@ export class Survey<Answer> {
 
 const isAnswer = ({ evidence }: Claim): boolean => evidence.startsWith('answered')
 
-/** Which priest lives at which address. A name may occur in several parliaments, and null stands for any. */
+/** Which priest lives at which address. A name may occur in several parliaments. */
 export class Addresses {
   /** The best evidence comes first. */
   readonly claims: readonly Claim[]
@@ -118,16 +129,23 @@ export class Addresses {
     return [...new Set(this.claims.flatMap((claim) => (claim.name === name ? claim.url : [])))]
   }
 
-  /** Like {@link of}, without an address that is merely named, and for several priests, as a load balancer's is. */
+  /** Like {@link of}, without an address for clients that is named for another priest too, as a load balancer's is. */
   ownOf(name: string): string[] {
     const named = this.claims.filter(({ evidence }) => evidence === 'named')
-    const shared = named.filter((one) => named.some((other) => other.url === one.url && other.name !== one.name))
-    return new Addresses(this.claims.filter((claim) => !shared.includes(claim))).of(name)
+    const isShared = ({ url, evidence }: Claim) =>
+      evidence === 'named' && named.some((other) => other.url === url && other.name !== name)
+    return new Addresses(this.claims.filter((claim) => claim.name === name && !isShared(claim))).of(name)
   }
 
-  /** Returns who is most likely at an address. */
+  /** Returns who is most likely at an address that has not answered. A priest that is missing comes first. */
   at(url: string): Claim | undefined {
-    return this.claims.find((claim) => claim.url === url)
+    return [...this.missing, ...this.claims].find((claim) => claim.url === url)
+  }
+
+  /** The address at which priests most likely dial each peer, by name. */
+  get dialled(): Map<string, string> {
+    const claims = this.claims.filter(({ evidence }) => evidence.endsWith('by a peer'))
+    return new Map(claims.toReversed().map(({ name, url }) => [name, url]))
   }
 
   /** Every address that anybody has named. */
@@ -137,18 +155,14 @@ export class Addresses {
 
   /** The addresses of the priests that have not answered anywhere. */
   get ofMissing(): string[] {
+    return this.missing.map(({ url }) => url)
+  }
+
+  private get missing(): Claim[] {
     const answered = this.claims.filter(isAnswer)
-    return this.claims.flatMap((claim) => (answered.some((other) => mayBeSame(other, claim)) ? [] : claim.url))
+    // A file does not say of which parliament its priests are.
+    const hasAnswered = ({ name, parliament, evidence }: Claim) =>
+      answered.some((other) => other.name === name && (other.parliament === parliament || evidence === 'in a file'))
+    return this.claims.filter((claim) => !hasAnswered(claim))
   }
 }
-
-/** Identifies a priest. Null means unknown. */
-export interface Identity {
-  readonly parliament: string | null
-  readonly name: string | null
-}
-
-export const mayBeSame = (one: Identity, other: Identity): boolean =>
-  one.name !== null &&
-  one.name === other.name &&
-  (one.parliament === other.parliament || one.parliament === null || other.parliament === null)
