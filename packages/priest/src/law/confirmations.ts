@@ -53,6 +53,12 @@ export class Confirmations {
     return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
   }
 
+  /** The last decree that `covers` holds for. */
+  get coveredTo(): number {
+    const { executor, past } = this.options
+    return Math.max(past.boundTo, ...[executor.number, ...this.sameTo.values()].filter((number) => this.covers(number)))
+  }
+
   ask(number: number): void {
     if (number <= this.askedTo) return
     this.askedTo = number

@@ -44,7 +44,7 @@ export class LastAnswers {
     const bytes = Buffer.concat([Buffer.alloc(CHECKSUM_BYTES), body])
     bytes.writeUInt32BE(crc32(body, this.seed))
     this.attempt(() => {
-      this.file ??= this.attempt(() => this.disk.reopen(this.path)) ?? this.disk.create(this.path)
+      this.file ??= this.open()
       writeAll(this.file, bytes, 0)
     })
   }
@@ -59,6 +59,12 @@ export class LastAnswers {
   close(): void {
     this.file?.close()
     this.file = null
+  }
+
+  /** A file with hard links is replaced, since a copy of the folder must not get digests of decrees that it lacks. */
+  private open(): DiskFile {
+    const { disk, path } = this
+    return this.attempt(() => (disk.isShared?.(path) ? null : disk.reopen(path))) ?? disk.create(path)
   }
 
   private attempt<T>(operation: () => T): T | null {

@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers'
 import { defineLaw, KeyValueLaw, putBody, type State } from '@paxon/law'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
@@ -65,6 +66,43 @@ describe('after a kill just behind an answer', () => {
     bank.restart(Bank, [...names])
     await bank.island.pass(3_000)
     expect(await balanceAt(bank, 'alpha')).toBe(110)
+  })
+
+  test('an edit shows no other answer at priests that have all had new disks since a change of the law', async () => {
+    const bank = await setUp()
+    const { island } = bank
+    await bank.done(bank.citizen.pauseLaw())
+    bank.restart(Bank)
+    await bank.done(bank.citizen.resumeLaw())
+    for (const name of NAMES) {
+      island.host(name).kill()
+      island.host(name).disk.wipe(`island/${name}`)
+      bank.restart(Bank, [name])
+      await island.pass(3_000)
+      await bank.ready()
+    }
+    await bank.done(bank.commands.deposit('ada', 5))
+    await bank.bound()
+    await bank.done(bank.commands.deposit('ada', 10))
+    expect(NAMES.map((name) => bank.own(name)?.isUnproven)).toEqual([true, true, true])
+    bank.restart(Edited)
+    await island.pass(8_000)
+    expect(await balanceAt(bank, 'alpha')).toBe('no answer')
+    expect(halts(bank, NAMES)).toEqual([true, true, true])
+    bank.restart(Bank)
+    await bank.ready()
+    expect(await balanceAt(bank, 'alpha')).toBe(115)
+  })
+
+  test('a copy with hard links does not get the later answers of its original, and can be backed up', async () => {
+    const bank = await setUp(Bank, ['alpha'])
+    const alpha = bank.island.host('alpha')
+    alpha.kill()
+    alpha.disk.link('island', 'copy')
+    bank.restart(Bank)
+    for (let n = 0; n < 50; n++) await bank.done(bank.commands.deposit('ada', 1))
+    bank.restart(Bank, ['alpha'], { dir: 'copy' })
+    expect(await bank.done(buffer(citizenOf(bank.island, ['alpha']).backup()))).not.toHaveLength(0)
   })
 
   test('the operator can give those answers up', async () => {
