@@ -48,7 +48,7 @@ export const adopt = command({
         ...(oldRunsAt === null
           ? []
           : [
-              `The old parliament still runs at ${oldRunsAt}. If the new one is to replace it, stop all its priests first.`,
+              `The old parliament still runs at ${oldRunsAt}. If the new one is to replace it, stop all its priests, and then restore and adopt once more, so that they stop if they return.`,
             ]),
         `The copy in ${restored} is used up. Never use another copy for ${name}, not even after a lost disk.`,
         'Start the priests when every machine has got this far.',

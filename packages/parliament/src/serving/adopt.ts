@@ -75,7 +75,7 @@ export async function adoptFolder(adoption: Adoption) {
     refuseByDisk(own, beginning)
     const [unreached, old] = await Promise.all([
       askOthers(adoption, beginning, hasSeat),
-      oldParliamentIn(own, beginning, adoption),
+      oldParliamentsAt(own, beginning, adoption),
     ])
 
     let aside: string | null = null
@@ -117,11 +117,7 @@ export async function adoptFolder(adoption: Adoption) {
 function ownFolder(dir: string, name: string) {
   const path = join(fs.realpathSync(dir), name)
   const own = endOfLinks(path)
-  const aside = namesIn(dirname(own))
-    .filter((each) => each.startsWith(`${basename(own)}.old-`) && each.endsWith('Z'))
-    .map((each) => join(dirname(own), each))
-    .sort()
-    .at(-1)
+  const [aside] = foldersAside(own)
   // A dangling symlink suggests an unmounted disk. The exception is an interrupted `adopt`, which has renamed the
   // link's target to `aside`.
   if (own !== path && !fs.existsSync(own) && aside === undefined)
@@ -132,6 +128,14 @@ function ownFolder(dir: string, name: string) {
   const owners = (isBare(own) ? [own, aside ?? dirname(own), dir] : []).map((each) => fs.statSync(each))
   return { own: fs.realpathSync(own), owner: owners.find(({ uid }) => uid !== 0) ?? fs.statSync(own) }
 }
+
+/** Returns the folders that earlier calls of `adopt` have moved aside, the latest first. */
+const foldersAside = (own: string): string[] =>
+  namesIn(dirname(own))
+    .filter((each) => each.startsWith(`${basename(own)}.old-`) && each.endsWith('Z'))
+    .map((each) => join(dirname(own), each))
+    .sort()
+    .reverse()
 
 /** Resolves symlinks, even if the final target does not exist. */
 function endOfLinks(path: string): string {
@@ -242,9 +246,20 @@ function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
 }
 
 /**
- * Returns the parliaments that the restored one replaces on this machine, whose priests stop if they meet it. There are
- * none if the parliament in `own` still has a president at another address, since this machine is then used for a
- * rehearsal, or is a clone.
+ * Returns the parliaments that the restored one replaces on this machine, whose priests stop if they meet it. The last
+ * one that ran here may be in a folder that was moved aside, if an earlier `adopt` was cut off or is being redone.
+ */
+async function oldParliamentsAt(own: string, beginning: Beginning, adoption: Adoption) {
+  const folders = [own, ...foldersAside(own)]
+  const lastRun = folders.findIndex((folder) => parliamentIn(disk, folder) !== null && unusedIn(folder) === null)
+  const asked = folders.slice(0, Math.max(0, lastRun) + 1).map((folder) => oldParliamentIn(folder, beginning, adoption))
+  const old = await Promise.all(asked)
+  return { replaced: old.flatMap(({ replaced }) => replaced), runsAt: old.find(({ runsAt }) => runsAt)?.runsAt ?? null }
+}
+
+/**
+ * Returns the parliament in `own` and its predecessors. None is replaced if that one still has a president at another
+ * address, since this machine is then used for a rehearsal, or is a clone.
  */
 async function oldParliamentIn(own: string, beginning: Beginning, { access, answerMs }: Adoption) {
   const { founding, addresses } = readLedger(disk, own)?.durableState ?? {}

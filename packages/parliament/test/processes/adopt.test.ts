@@ -133,9 +133,9 @@ test('it records the parliaments that it replaces, whose priests stop when they 
   expect((await resumed.citizen.get('shape', WAIT)).value).toBe('round')
 })
 
-test('it records no predecessor that still has a president at the addresses in the old folder', async () => {
+test('it records no predecessor that still has a president, until it is run again after that one has stopped', async () => {
   const { at, copy, restoreTo, start } = await desk(3)
-  await restoreTo('old', 1.6e12)
+  const { parliament: old } = await restoreTo('old', 1.6e12)
   const [alpha] = await Promise.all([start('alpha', 'old'), start('beta', 'old'), start('gamma', 'old')])
   await alpha.citizen.put('shape', 'round', WAIT)
   copy('old/alpha', 'other-disk/alpha')
@@ -145,6 +145,23 @@ test('it records no predecessor that still has a president at the addresses in t
   const clone = { restored: at('restored'), dir: at('other-disk'), me, founders: [], access, answerMs: DEADLINE_MS }
   expect(await adoptFolder(clone)).toMatchObject({ hasSeat: true, oldRunsAt: expect.stringContaining('127.0.0.1') })
   expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), parliament)).toEqual([])
+
+  await stopAll()
+  const { parliament: second } = await restoreTo('second', 1.8e12)
+  expect(await adoptFolder({ ...clone, restored: at('second') })).toMatchObject({ oldRunsAt: null })
+  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), second)).toEqual([parliament, old])
+})
+
+test('cut off between its two renames, a second call records the predecessor all the same', async () => {
+  const { at, restoreTo, adopt, start } = await desk(1)
+  const { parliament: old } = await restoreTo('alpha', 1.6e12)
+  await (await start('alpha')).citizen.put('shape', 'round', WAIT)
+  await stopAll()
+  const { parliament } = await restoreTo('restored')
+  const call = () => adopt('alpha', 'restored')
+  expect(await failing('EIO', (paths) => /alpha\.unfinished \S+\/alpha$/.test(paths), call)).toMatch(/^2.*EIO/)
+  expect(await call()).toMatch(/^0/)
+  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old])
 })
 
 test('after a lost disk, another priest shows that the copy has run, even one that is alone', async () => {
