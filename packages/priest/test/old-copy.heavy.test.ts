@@ -6,8 +6,9 @@ import { RollIsland } from '../../../testing/priest/roll-island.js'
 /**
  * One follower's folder is copied, and one more write passes. The other follower is killed, and misses the next write.
  * Then the president fails, and the two followers meet.
+ * @param isCutOff the followers' link is down during that one write, so only their next handshake tells of it
  */
-async function followersMeet(isPutBack: boolean) {
+async function followersMeet(isPutBack: boolean, isCutOff = false) {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   await island.pass(1_500)
   const { president, follower: copied } = island
@@ -17,8 +18,14 @@ async function followersMeet(isPutBack: boolean) {
   await island.pass(1_000)
   const folder = `island/${copied.name}`
   const copy = copied.disk.copyOf(folder)
+  if (isCutOff) island.hub.cut(copied.name, witness.name)
   await settled(island, writer.put('order', 'open'))
   await island.pass(1_000)
+  if (isCutOff) {
+    island.hub.reset(copied.name, witness.name)
+    island.hub.mend(copied.name, witness.name)
+    await island.pass(3_000)
+  }
   witness.kill()
   witness.disk.crash()
   await settled(island, writer.put('order', 'paid'))
@@ -35,8 +42,11 @@ async function followersMeet(isPutBack: boolean) {
   return { president, copied, read }
 }
 
-test('a follower exposes an old copy of the other follower, also after its own restart', async () => {
-  const { president, copied, read } = await followersMeet(true)
+test.each([
+  ['a report', false],
+  ['a handshake', true],
+])('a follower exposes an old copy of the other by %s, also after its own restart', async (_, isCutOff) => {
+  const { president, copied, read } = await followersMeet(true, isCutOff)
   await expect(read()).rejects.toMatchObject({ outcome: 'none' })
   expect(copied.status).toMatchObject({ role: 'learner', incarnation: 2 })
   expect(copied.status.diverged).toBeUndefined()

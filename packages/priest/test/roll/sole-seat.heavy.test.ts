@@ -48,6 +48,19 @@ test.each([
   expect((await island.done(island.client(name).get('order'))).value).toBe(VALUE)
 })
 
+test('the change goes on without a restart once the files can be read again', async () => {
+  const { island, citizen } = await withValue(8)
+  const { disk } = island.host('beta')
+  const { read } = disk
+  disk.read = () => {
+    throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', errno: -5, syscall: 'read' })
+  }
+  const change = watched(citizen.changeRoll({ remove: othersThan('beta') }, { deadlineMs: 60_000 }))
+  await island.until(() => logged(island.host('beta'), 'not read back').length > 0)
+  disk.read = read
+  expect(seatsOf(await island.done(change.call, 20_000))).toEqual(['beta'])
+})
+
 test('damage that a start would mend only until the next writes counts too', async () => {
   const { island, citizen } = await withValue(0)
   const beta = island.host('beta')
