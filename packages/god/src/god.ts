@@ -342,10 +342,7 @@ export class God {
     if (commonVersion(hello.versions) === null)
       return connection.close(CLOSE.VERSION, `this god speaks versions ${VERSIONS.join(' to ')}`)
     if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
-    this.founder.toldParliament(hello)
-    // This hello may have shown that more of the priests belong to another parliament than to the one god assumed. God
-    // has then switched to that one, so recheck the connected priests.
-    for (const link of this.links.values()) this.turnAway(link)
+    this.countParliament(hello)
     if (this.turnAway({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
     // While this priest was rejected, its address was hidden from some priests. Forget the address, so that
@@ -381,6 +378,20 @@ export class God {
     this.heard(hello)
   }
 
+  /**
+   * A hello may show that more of the priests belong to another parliament than to the one god assumed. God then
+   * switches to that one, and drops the priests and the addresses of the first. A priest that dialled such an address
+   * could find its own successor there, and stop.
+   */
+  private countParliament(hello: GodHello): void {
+    const parliamentOf = (status: FoundingStatus) => ('founding' in status ? status.founding.parliament : null)
+    const before = parliamentOf(this.status)
+    this.founder.toldParliament(hello)
+    const staying = [...this.links].flatMap(([name, link]) => (this.turnAway(link) ? [] : name))
+    if (parliamentOf(this.status) === before) return
+    for (const name of this.addresses.keys()) if (!staying.includes(name)) this.addresses.delete(name)
+  }
+
   private heard(hello: GodHello): void {
     this.sendAll(this.founder.priestConnected(hello))
     const { status, roll: known } = this
@@ -398,7 +409,7 @@ export class God {
    */
   private heardAgain(connection: Connection, hello: GodHello): void {
     this.links.set(hello.name, { hello, connection })
-    this.founder.toldParliament(hello)
+    this.countParliament(hello)
     if (this.turnAway({ hello, connection })) return
     this.heard(hello)
     this.shareAddress(hello.name, hello.address)

@@ -3,10 +3,10 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
-import { drawer, type Host, hex, PORT } from '../../../../testing/priest/host.js'
+import { drawer, Host, hex, PORT } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { RollIsland } from '../../../../testing/priest/roll-island.js'
-import { type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.js'
+import { God, type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.js'
 
 /** What a restored or refounded parliament has to do with the old one: its priests, and its accounts' secrets. */
 
@@ -95,6 +95,19 @@ describe('old priests that return', () => {
     expect(await settled(island, citizenOf(island, ['beta']).get('colour'))).toMatchObject({ value: 'blue' })
   })
 
+  test('stop although `resume` has started them after a failure of their disks', async () => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    void alpha.start()
+    for (const host of [beta, gamma]) {
+      host.note.leave({ exit: 74, why: 'the ledger cannot be written: ENOSPC' })
+      void host.start({ resume: true })
+    }
+    await island.pass(5_000)
+    expect([beta.end, gamma.end]).toMatchObject([REPLACED_BY_ALPHA, REPLACED_BY_ALPHA])
+  })
+
   test('stop once the successor has a president, and not before', async () => {
     const { island, alpha, beta, gamma, desk } = await stopped()
     const delta = island.host('delta')
@@ -155,6 +168,30 @@ describe('old priests that return', () => {
     await island.until(() => [beta, gamma].every(({ log }) => log.some((line) => line.includes(REPLACED))), 30_000)
     await island.pass(100)
     expect([beta.end, gamma.end]).toEqual([null, null])
+  })
+
+  test.each([
+    ['is still connected', false],
+    ['has left again', true],
+  ])('are not sent to a rehearsal that has reached their god before them, and %s', async (_, hasLeft) => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    const staging = new Host(island, gamma.name, 'staging')
+    await desk.refound([alpha, beta, gamma], { priests: ['gamma'] })
+    desk.install(staging)
+    const { hub, clock, chance, names } = island
+    const network = new MemoryNetwork(hub, 'god')
+    const randomHex = (bytes: number) => hex(chance, bytes)
+    await settled(island, new God({ names, host: 'god', port: 4700, network, clock, chance, randomHex }).enter())
+    const address = { advertise: `ws://staging:${PORT}` }
+    void staging.start(address)
+    await island.pass(3_000)
+    if (hasLeft) {
+      staging.kill()
+      void staging.start({ ...address, god: ['ws://nobody:1'] })
+    }
+    for (const host of [alpha, beta]) void host.start()
+    await island.pass(10_000)
+    expect([staging.status.president, alpha.end, beta.end]).toEqual(['gamma', null, null])
   })
 
   test('are not stopped by a process that dials in', async () => {
