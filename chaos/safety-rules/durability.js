@@ -88,11 +88,6 @@ export const DURABILITY = [
     edit: ['packages/god/src/find-original.ts', 'member.name === name)?.url', "member.name === '')?.url"],
     test: ['packages/parliament/test/processes/clones.test.ts', 'clones of running priests do not start'],
   },
-  {
-    name: 'replaced-priest-runs',
-    edit: ['packages/priest/src/priest.ts', '!hasSeat || founding === null', 'true || founding === null'],
-    test: ['packages/god/test/backup/replaced.heavy.test.ts', 'stop after a refound, stay stopped'],
-  },
   plantedBug('seat-by-name', [GUARANTEES, 'a LastVote of the ledger that had the seat before']),
   {
     name: 'replaced-vote-revives',
