@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
 import type { WatchEvent } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
@@ -160,6 +160,10 @@ async function runForEach(
       if (!known.isNews(event) && runs.failures === 0) continue
       do {
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
+        // Ctrl-C reaches both processes, and a command that traps it may exit with 0. Node may report that exit first,
+        // although our signal has arrived too. The event loop reads pending signals between these two turns.
+        await nextTurn()
+        await nextTurn()
         if (signal.aborted) return
         runs.failures = exit !== 0 && repeats ? runs.failures + 1 : 0
         if (exit !== 0) await reportFailure(program, exit, event.decree, runs, signal)

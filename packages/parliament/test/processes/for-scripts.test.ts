@@ -230,3 +230,18 @@ test.each([
   expect(readFileSync(terminal.path(name), 'utf8').trim()).toBe('')
   expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining(`exit code ${code}`) })
 })
+
+test('watch keeps its cursor if its signal is pending when it sees the command end with 0', async () => {
+  const pendingSignal = `
+    const { ChildProcess } = require('node:child_process')
+    const { emit } = ChildProcess.prototype
+    ChildProcess.prototype.emit = function (event, ...rest) {
+      if (event === 'exit' && this.spawnfile === 'true') process.kill(process.pid, 'SIGINT')
+      return emit.call(this, event, ...rest)
+    }`
+  writeFileSync(terminal.path('pending.cjs'), pendingSignal)
+  const env = { NODE_OPTIONS: `--require ${terminal.path('pending.cjs')}` }
+  const ended = await terminal.run(['watch', 'k', ...at, '--cursor-file', 'zero', '--', 'true'], { env })
+  expect(readFileSync(terminal.path('zero'), 'utf8').trim()).toBe('')
+  expect(ended).toMatchObject({ code: 0, stderr: '' })
+})
