@@ -4,7 +4,7 @@ import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, u
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type ListInquiry } from '../calls/law-calls.js'
 import type { Cursors } from '../calls/page-cursors.js'
-import { HELD_VIEW } from '../internal-options.js'
+import { HELD_VIEW, LIFETIMES } from '../internal-options.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { restingOn } from '../premises.js'
 import { keepingView } from './kept-view.js'
@@ -101,6 +101,7 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
     ...(place === null ? {} : { after: place.key }),
     ...(limit === undefined ? {} : { limit }),
     ...(values === false ? { keys: true } : {}),
+    ...(LIFETIMES in options ? { lifetimes: true } : {}),
   }
   return await ask(
     () => encode(() => attachedQuestion({ list: range }), {}),
@@ -134,9 +135,10 @@ export function pageOf(decree: number, by: string, body: Uint8Array): Page {
   const { entries, next } = decode(readListAnswer, body, 'none')
   return {
     decree,
-    entries: entries.map(([key, value, version]) =>
-      value === null ? { key, version } : { key, value, version },
-    ) as Entry[],
+    entries: entries.map(([key, value, version, lifetime]) => {
+      const entry = value === null ? { key, version } : { key, value, version }
+      return lifetime === undefined ? entry : { ...entry, lifetime }
+    }) as Entry[],
     next: next === null ? null : `${by}/${decree}/${next}`,
   }
 }

@@ -38,6 +38,7 @@ function cutPage(all: Iterable<ListEntry>, limit: number, bytesMax: number, byte
   for (const entry of all) {
     if (entries.length >= limit) return { page: { entries, next: entries.at(-1)?.[0] }, isFull: false }
     bytes += bytesOf(entry[0]) + bytesOf(entry[1]) + digitsOf(entry[2]) + '[,,],'.length
+    if (entry[3] !== undefined) bytes += ',"lease"'.length
     if (entries.length > 0 && bytes > bytesMax) return { page: { entries, next: entries.at(-1)?.[0] }, isFull: true }
     entries.push(entry)
   }
@@ -53,11 +54,13 @@ export const pageOfRenewals = (leases: readonly (RenewedLease | null)[]): Uint8A
 const endWith = (next: unknown): string => `],"next":${JSON.stringify(next)}}`
 
 function* entriesIn(entries: Entries, range: ListRange): Generator<ListEntry, undefined> {
-  const { prefix = '', from = '', to, after, keys } = range
+  const { prefix = '', from = '', to, after, keys, lifetimes } = range
   const start = [prefix, from, after ?? ''].reduce((a, b) => (isBefore(a, b) ? b : a))
-  for (const [key, { value, version }] of entries.inOrder(start)) {
+  for (const [key, { value, version, lease, expiry }] of entries.inOrder(start)) {
     if (!key.startsWith(prefix) || (to !== undefined && !isBefore(key, to))) return
-    if (key !== after) yield [key, keys ? null : value, version]
+    if (key === after) continue
+    const entry = [key, keys ? null : value, version] as const
+    yield lifetimes && (lease !== 0 || expiry !== null) ? [...entry, lease === 0 ? 'ttl' : 'lease'] : entry
   }
 }
 

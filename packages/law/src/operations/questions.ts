@@ -1,6 +1,6 @@
 import { encodeAsking } from '../attached-texts.js'
 import { encodeUtf8 } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
+import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LISTED_LIFETIMES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import { KEY_BYTES_MAX, RENEWED_MAX } from '../limits.js'
 import {
   BAD_KEY,
@@ -43,6 +43,8 @@ export interface ListRange {
   readonly limit?: number
   /** Returns only the keys, without their values. */
   readonly keys?: true
+  /** Marks the keys that have a lease or a TTL. Ignored below feature level 10. */
+  readonly lifetimes?: true
 }
 /** Asks who holds a lock and who waits for it. */
 export interface LockQuestion {
@@ -69,8 +71,8 @@ interface Questions {
 }
 export type Question = Questions[keyof Questions]
 
-/** One key of a list. `value` is null if only keys were requested. */
-export type ListEntry = readonly [key: string, value: string | null, version: number]
+/** One key of a list. `value` is null if only keys were requested. A key with a lease and a TTL has `lease`. */
+export type ListEntry = readonly [key: string, value: string | null, version: number, lifetime?: 'lease' | 'ttl']
 export interface ListAnswer {
   readonly entries: readonly ListEntry[]
   /** The last key of this page if there are more, else null. */
@@ -128,7 +130,7 @@ const QUESTIONS: { readonly [Name in keyof Questions]: QuestionRow<Questions[Nam
   },
   list: {
     level: LEASES_LEVEL,
-    read: ({ list }) => listOf(fieldsOf<ListRange>(list) ?? { limit: 0 }),
+    read: ({ list }, level) => listOf(fieldsOf<ListRange>(list) ?? { limit: 0 }, level),
     accesses: ({ list: { prefix = '', from, to } }) =>
       from === undefined || to === undefined
         ? reads('the keys with the prefix', prefix)
@@ -198,13 +200,14 @@ function lockQuestionOf(lock: unknown, lease: unknown): LockQuestion | Reason {
 const isRenewed = (leases: unknown): leases is number[] =>
   Array.isArray(leases) && leases.length > 0 && leases.length <= RENEWED_MAX && leases.every(isVersion)
 
-function listOf({ prefix, from, to, after, limit, keys }: Fields<ListRange>): ListQuestion | Reason {
+function listOf({ prefix, from, to, after, limit, keys, lifetimes }: Fields<ListRange>, level: number) {
   const isRight =
     [prefix, from, to, after].every((each) => each === undefined || isPart(each)) &&
     (limit === undefined || isVersion(limit)) &&
     (keys === undefined || keys === true)
   if (!isRight) return BAD_RANGE
   const given = Object.entries({ prefix, from, to, after, limit, keys }).filter(([, value]) => value !== undefined)
+  if (lifetimes === true && level >= LISTED_LIFETIMES_LEVEL) given.push(['lifetimes', true])
   return { list: Object.fromEntries(given) }
 }
 

@@ -169,3 +169,14 @@ test('a copy answers as of the decree at which it was made', () => {
   expect(copy).toBeInstanceOf(KeyValueLaw)
   expect(textOf(copy.query(listQuestion({ keys: true })))).toBe('{"entries":[["a",null,1],["b",null,2]],"next":null}')
 })
+
+test.each([
+  [9, { lifetimes: true }, ['b', '', 3]],
+  [10, {}, ['b', '', 3]],
+  [10, { lifetimes: true }, ['b', '', 3, 'lease']],
+] as const)('at level %d, a list with %j shows a leased key as %j', (level, range, leased) => {
+  const store = new Store(new KeyValueLaw(), level)
+  store.put('a', '')
+  store.put('b', '', store.lease())
+  expect(store.list(range)).toEqual({ entries: [['a', '', 1], leased], next: null })
+})

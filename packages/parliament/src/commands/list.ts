@@ -1,4 +1,4 @@
-import { type Citizen, type Entry, HELD_VIEW } from '@paxon/citizen'
+import { type Citizen, type Entry, HELD_VIEW, LIFETIMES } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
@@ -57,7 +57,7 @@ export const list = command({
         return
       }
       const what = { prefix, from: after === null ? undefined : `${after}\0` }
-      const options = { values: !keys, limit: limit ?? undefined, signal, [HELD_VIEW]: true }
+      const options = { values: !keys, limit: limit ?? undefined, signal, [HELD_VIEW]: true, [LIFETIMES]: true }
       try {
         for await (const entry of citizen.list(what, options)) {
           await printLines([lineOf(entry)])
@@ -109,7 +109,7 @@ export async function* oneLevel(
   let from = after === null ? undefined : behind(after)
   let left = limit ?? Number.POSITIVE_INFINITY
   for (let size = 16; left > 0; ) {
-    const options = { values: !keys, limit: Math.min(size, left), signal }
+    const options = { values: !keys, limit: Math.min(size, left), signal, [LIFETIMES]: true }
     const { entries, next } = await citizen.page({ prefix, from }, options)
     const lines = new Map<string, Entry | Folder>()
     for (const entry of entries) {

@@ -381,3 +381,14 @@ test('the leased keys of a dump are skipped and counted, and a sync does not del
   await terminal.json([...words, '--sync', '--expiring'])
   expect(await keysUnder('dump/')).toEqual({ flag: 'dumped', here: 'dumped', gone: 'dumped' })
 })
+
+test('list --json marks the keys that expire, so that import skips them', async () => {
+  const lease = await citizen.lease()
+  await citizen.put('listed/flag', 'on')
+  await citizen.put('listed/node', 'up', { lease })
+  await citizen.put('listed/session', 'ada', { ttlMs: 600_000 })
+  const { stdout: input } = await terminal.run(['list', 'listed/', '--json'])
+  expect(input.match(/"lifetime":"\w+"/g)).toEqual(['"lifetime":"lease"', '"lifetime":"ttl"'])
+  await terminal.run(['import', '--strip-prefix', 'listed/', '--prefix', 'copied/'], { input })
+  expect(await keysUnder('copied/')).toEqual({ flag: 'on' })
+})
