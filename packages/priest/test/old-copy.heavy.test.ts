@@ -77,7 +77,7 @@ test('idle followers report nothing to each other, and write nothing', async () 
 
 test('health notes a ledger with other decrees for as long as its folder exists, and stays healthy', async () => {
   const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
-  const [alpha, beta, gamma] = island.names.map((name) => island.host(name))
+  const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
   const health = () =>
     judgeHealth([alpha, beta, gamma].map(({ status }) => ({ parliament: null, ...status, absent: false })))
   const areWhole = () => island.until(() => [alpha, beta, gamma].every((host) => host.get('/ready')?.status === 200))

@@ -347,9 +347,7 @@ inWholeBrowser(
       await citizen.put(key, `${'v'.repeat(196)}👨‍👩‍👧`)
       await page.goto(`${link}&view=keys&prefix=a1`)
       await shows('#keys td', /^v{196}…$/)
-      await page
-        .getByRole('link', { name: key, exact: true })
-        .evaluate((one: HTMLElement) => [one.click(), one.click()])
+      await page.getByRole('link', { name: key, exact: true }).evaluate((one) => [one.click(), one.click()])
       const saveAndLeave = async (value: string) => {
         await page.getByRole('dialog').getByLabel('Value').fill(value)
         expect(await page.locator('dialog').count()).toBe(1)

@@ -198,7 +198,7 @@ describe('old priests that return', () => {
     const island = await Island.founded('alpha', 'beta', 'gamma')
     let hasClosed = false
     new MemoryNetwork(island.hub, 'stranger').dial(
-      { url: `ws://beta:${PORT}`, door: 'peer', timeoutMs: 1_000 },
+      { url: `ws://beta:${PORT}`, door: 'peer', timeoutMs: 1_000, maxFrameBytes: 1_024 },
       (connection) => {
         connection?.close(CLOSE.WRONG_PARLIAMENT, REPLACED)
         hasClosed = connection !== null

@@ -20,7 +20,7 @@ async function production(names: readonly string[]) {
   const priests = await Promise.all(names.map((name) => start(name)))
   await found({ charter, ...WAIT })
   await Promise.all(priests.map((each) => each.ready(WAIT)))
-  await priests[0].citizen.put('mail', 'real customers', WAIT)
+  await priests[0]?.citizen.put('mail', 'real customers', WAIT)
   const ledgerOf = (name: string) => readLedger(new NodeDisk(), join(dirOf(name), name))
   await eventually('stored addresses', () =>
     names.every((name) => ledgerOf(name)?.durableState.addresses.has(nameOf(name))),
@@ -50,14 +50,14 @@ const refusalOf = (url: string) => ({
 test('clones of running priests do not start, also if the original has moved since', async () => {
   const { priests, start, clone, urlOf, hostOf, ledgerOf, elsewhere } = await production(THREE)
   const clones = THREE.map(clone)
-  const pagesOf = () => THREE.map((name, i) => readdirSync(join(clones[i].dir, name, 'ledger')))
+  const pagesOf = () => THREE.map((name, i) => readdirSync(join(clones[i]?.dir ?? '', name, 'ledger')))
   const pages = pagesOf()
   for (const [i, name] of THREE.entries())
     await expect(start(name, clones[i])).rejects.toMatchObject(refusalOf(urlOf(name)))
-  const unchanged = { dir: clones[1].dir, host: hostOf('beta') }
+  const unchanged = { dir: clones[1]?.dir, host: hostOf('beta') }
   await expect(start('beta', unchanged)).rejects.toMatchObject(refusalOf(urlOf('beta')))
 
-  await priests[0].leave()
+  await priests[0]?.leave()
   const moved = await start('alpha', { host: elsewhere })
   await moved.ready(WAIT)
   await expect(start('alpha', clones[0])).rejects.toMatchObject(refusalOf(elsewhere.replace('alpha=', 'wss://')))
@@ -74,12 +74,12 @@ test('a whole parliament moves to other folders and addresses', async () => {
   const { priests, start, clone } = await production(THREE)
   await Promise.all(priests.map((each) => each.leave({ all: true })))
   const [alpha] = await Promise.all(THREE.map((name) => start(name, clone(name))))
-  expect((await alpha.citizen.get('mail', WAIT)).value).toBe('real customers')
+  expect((await alpha?.citizen.get('mail', WAIT))?.value).toBe('real customers')
 })
 
 test('a priest moves although a load balancer has its previous address', async () => {
   const { priests, start, portOf, elsewhere } = await production(THREE)
-  await priests[0].leave()
+  await priests[0]?.leave()
   const balancer = createServer((socket) => {
     const beta = connect(portOf('beta'), '127.0.0.1')
     for (const each of [socket, beta]) each.on('error', () => {})
@@ -99,7 +99,7 @@ test('a priest moves although one of another parliament has its name, its secret
   const founder = await start('alpha', { ...other, host: elsewhere })
   await found({ charter: other.charter, ...WAIT })
   await founder.ready(WAIT)
-  await Promise.all([founder.leave(), priests[0].leave()])
+  await Promise.all([founder.leave(), priests[0]?.leave()])
   await start('alpha', { ...other, charter: await charterFor('swapped', [hostOf('alpha')]) })
   const moved = await start('alpha', { host: elsewhere })
   expect((await moved.citizen.get('mail', WAIT)).value).toBe('real customers')

@@ -57,6 +57,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     }),
     onDiffers: () => false,
     onAgreed: () => undefined,
+    onBackupReady: () => undefined,
     onReceived: () => undefined,
   })
   snapshots.received(BETA, encodeSnapshotPart({ kind: 'held', keptFrom: 1, snapshots: [SAVED] }))
