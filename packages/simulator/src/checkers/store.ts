@@ -1,4 +1,5 @@
 import {
+  type BallotNumber,
   type Change,
   type DecreeEnvelope,
   decodeEnvelope,
@@ -11,6 +12,7 @@ import {
   type RenewAnswer,
   readOnceRefusal,
   readOperation,
+  type SweepEnvelope,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
@@ -44,6 +46,12 @@ export class StoreChecker {
   private readonly renewedAt = new Map<number, number>()
   /** The least remaining time that each TTL has shown. */
   private readonly leftMs = new WeakMap<object, number>()
+  /** Whether the current decree is a sweep or an expiry that has taken effect. */
+  private hasTakenEffect = false
+  /** The highest round of a president that has named its ballot in a decree. */
+  private namedRound = 0
+  /** The last sweep that has taken effect, with the latest time of its ballot. */
+  private lastSweep = { ballot: '', time: 0 }
   private hasLimits = false
   private hasForgotten = false
 
@@ -64,7 +72,9 @@ export class StoreChecker {
   private newLaw(): [KeyValueLaw, LawExecutor] {
     const law = reportingKeyValueLaw(
       (leases, number) => this.expired(number, leases),
-      () => {},
+      () => {
+        this.hasTakenEffect = true
+      },
     )
     law.onChanges = (_, changes) => {
       this.changes = changes
@@ -76,10 +86,13 @@ export class StoreChecker {
     for (const [index, decree] of decrees.entries()) {
       const number = index + 1
       this.changes = []
+      this.hasTakenEffect = false
       const outcome = this.executor.apply(number, decree)
       const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
       this.hasForgotten ||= envelope?.kind === 'forget'
-      if (envelope?.kind === 'sweep') this.swept(number)
+      if (envelope?.kind === 'presides' || envelope?.kind === 'expire' || envelope?.kind === 'sweep')
+        this.named(number, envelope.ballot)
+      if (envelope?.kind === 'sweep' && this.hasTakenEffect) this.swept(number, envelope)
       if (envelope?.kind === 'decree' && outcome.kind === 'answered' && outcome.number === number)
         this.applied(number, envelope, outcome.bytes)
       this.compareChanges(number)
@@ -105,8 +118,15 @@ export class StoreChecker {
     if (right !== null) this.expect(number, `the answer to ${textOfOperation(operation)}`, answer, right)
   }
 
+  private named(number: number, [round]: BallotNumber): void {
+    if (round < this.namedRound && this.hasTakenEffect)
+      this.verdict.wrong(`decree ${number} of round ${round} takes effect after round ${this.namedRound} was named`)
+    this.namedRound = Math.max(this.namedRound, round)
+  }
+
   private expired(number: number, leases: readonly number[]): void {
     const { model } = this
+    this.hasTakenEffect = true
     for (const lease of leases) {
       const since = Math.max(this.askedAt.get(lease) ?? 0, this.renewedAt.get(lease) ?? 0)
       const [ttlMs, ageMs] = [model.leases.after(number, lease), this.ageAt(number, since)]
@@ -117,14 +137,24 @@ export class StoreChecker {
     for (const [name, lock] of model.locks.allAfter(number)) if (mayGrant(lock)) model.grant(number, name, lock)
   }
 
-  /** Checks the time that each key has left, so that a clock that runs fast shows long before a key expires. */
-  private swept(number: number): void {
+  /**
+   * Checks the time that each key has left, so that a clock that runs fast shows long before a key expires. Only the
+   * time between two sweeps of one ballot may count, since no process has measured any other.
+   */
+  private swept(number: number, sweep: SweepEnvelope): void {
+    const ballot = sweep.ballot.join()
+    const since = ballot === this.lastSweep.ballot ? this.lastSweep.time : sweep.time
+    const measuredMs = Math.max(0, sweep.time - since)
+    this.lastSweep = { ballot, time: since + measuredMs }
     const gone = new Set(this.changes.flatMap((change) => ('key' in change ? [change.key] : [])))
     for (const [key, { ttl }] of this.model.keys.allAfter(number)) {
       if (ttl === null) continue
       const leftMs = gone.has(key) ? 0 : this.leftOf(key)
       const ageMs = this.ageAt(number, this.askedAt.get(ttl.from) ?? 0)
-      if (leftMs + ageMs < ttl.ms || leftMs > (this.leftMs.get(ttl) ?? Number.POSITIVE_INFINITY))
+      const stepMs = (this.leftMs.get(ttl) ?? 0) - leftMs
+      if (stepMs < 0 || stepMs > measuredMs + ROUNDING_MS)
+        this.verdict.wrong(`decree ${number} takes ${stepMs} ms from ${key}, and its president measured ${measuredMs}`)
+      if (leftMs + ageMs < ttl.ms)
         this.verdict.wrong(`decree ${number} leaves ${key} ${leftMs} ms of ${ttl.ms}, ${ageMs} ms after its write`)
       this.leftMs.set(ttl, leftMs)
       if (gone.has(key)) this.model.keys.set(number, key, null)

@@ -25,6 +25,8 @@ const END_WITHIN_SHARE = 0.75
  * it calls `end`. The conflicting value ends in `RIVAL`.
  */
 const [CONFLICT_SHARE, END_SHARE] = [0.05, 0.05]
+/** A drill has few batches. */
+const DRILL_END_SHARE = 0.2
 const RIVAL = '-rival'
 
 type OnGap = NonNullable<ConsumeOptions['onGap']>
@@ -281,7 +283,7 @@ class Instance {
     if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
     const meets = (share: number) => !program.scene.isCalm && chance.happens(share)
     if (meets(CONFLICT_SHARE)) await program.citizen.put(SUM, attempt.value + RIVAL).catch(() => {})
-    if (meets(END_SHARE)) void this.end(attempt)
+    if (meets(program.scene.isDrill ? DRILL_END_SHARE : END_SHARE)) void this.end(attempt)
     await program.stumble(chance, lock.signal)
     attempt.mayPass = !lock.signal.aborted
   }

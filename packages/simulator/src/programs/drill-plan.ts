@@ -93,9 +93,12 @@ function withPrograms(usual: Plan): Plan {
     const steady = { at: names, learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
     return chance.happens(0.08) ? [{ ...steady, name, thinkMs: 60, ttlMsMax: ttlMs }] : []
   }
-  const strikes = STRIKES.filter(() => chance.happens(0.3))
+  // With few kinds of strikes, the same one often comes twice in a row.
+  const strikeShare = chance.pick([0, 0.1, 0.3, 0.5])
+  const strikes = STRIKES.filter(() => chance.happens(strikeShare))
   const harmsLedgers = sometimes(0.1)
   const history = Math.round(chance.logBetween(1, 64 * 1024))
+  const requestLimits = { waitingMax: chance.integer(2, 20), answersKeptMs: chance.logBetween(1_500, 3_000) }
   return {
     ...planOfPrograms(usual),
     drill: {
@@ -121,7 +124,7 @@ function withPrograms(usual: Plan): Plan {
       distanceMs: isRace ? { 'p1.1': 10 } : {},
     },
     messengers: sometimes(0.15) ? usual.messengers : { lose: 0, repeat: 0, delay: 0, delayMs: 0 },
-    limits: sometimes(0.5) ? usual.limits : null,
+    limits: sometimes(0.15) ? { bounds: {}, requestLimits } : sometimes(0.5) ? usual.limits : null,
     snapshots: chance.happens(0.4)
       ? { snapshotIntervals: { decrees: Math.round(chance.logBetween(8, 60)), bytes: 50_000 }, history }
       : null,

@@ -21,7 +21,7 @@ export function keys(program: Program, chance: Chance): void {
   if (program.scene.habit('takes leases', 0.7))
     void program.repeat(ofLeases, () => holdLease(program, ofLeases, (lease) => leases.push(lease)))
   const ofNodes = chance.split('nodes')
-  if (program.scene.habit('registers briefly', 0.3))
+  if (program.scene.habit('registers briefly', 0.5))
     void program.repeat(ofNodes, () => registerBriefly(program, ofNodes))
   for (const task of [chance.split(1), chance.split(2)])
     void program.repeat(task, () => writeKey(program, task, program.limits(task), leases.at(task.pick([-1, -1, -2]))))
@@ -261,7 +261,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
         }),
     ),
   ]
-  return chance.happens(0.03) && scene.habit('limits memory', 0.5) ? limit(program, chance) : chance.pick(writes)()
+  return chance.happens(0.05) && scene.habit('limits memory', 0.5) ? limit(program, chance) : chance.pick(writes)()
 }
 
 /** An amount that only one call adds, and by which its decree is recognised. */
@@ -309,7 +309,7 @@ function isOfExpire(decree: number, { operations, keys }: StoreModel): boolean {
 function limit(program: Program, chance: Chance): Promise<unknown> {
   const { citizen, scene } = program
   const bytes = chance.happens(0.3) ? null : chance.integer(300, 1_500)
-  const asked = chance.happens(0.8) ? { op: 'limitPrefix', prefix: KEYS, bytes } : { op: 'limit', bytes: 2 ** 28 }
+  const asked = chance.happens(0.7) ? { op: 'limitPrefix', prefix: KEYS, bytes } : { op: 'limit', bytes: 2 ** 28 }
   if (scene.world.plan.usesRights && scene.world.plan.secret !== null) return Promise.resolve()
   return program.call<{ readonly decree: number; readonly limit: number | null }>(asked.op, (call) => {
     program.check(call, (_, { operations }) => {

@@ -11,6 +11,8 @@ import { SimulatedProgram } from '../world/programs.js'
 import type { Replay } from './replay.js'
 import type { Flaw, ServicePlan } from './services.js'
 
+const LULLS = { everyMs: 1_200, afterMs: 500 } as const
+
 /** State shared by the programs of a run, for checking only. Programs communicate through the parliament. */
 export class Scene {
   readonly world: World
@@ -51,6 +53,13 @@ export class Scene {
   /** Whether the run has no faults and no slow callbacks, so that nothing excuses a call that fails or a lost lock. */
   get isQuiet(): boolean {
     return this.world.plan.drill?.strikes.length === 0
+  }
+
+  /** How much longer all jobs rest. In some drills they often do, since clocks and leases behave otherwise when idle. */
+  get lullMs(): number {
+    if (!this.isDrill || !this.habit('has lulls', 0.3)) return 0
+    const atMs = this.world.scheduler.now % LULLS.everyMs
+    return atMs < LULLS.afterMs ? 0 : LULLS.everyMs - atMs
   }
 
   /** Whether the programs of this run have a habit. Runs without it reach the states that it would disturb. */
@@ -254,7 +263,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
   ): Promise<void> {
     while (!this.isEnding && (lasts || !this.scene.isCalm)) {
       await step()
-      await this.wait(chance.waitMs(thinkMs))
+      await this.wait(chance.waitMs(thinkMs) + this.scene.lullMs)
     }
   }
 

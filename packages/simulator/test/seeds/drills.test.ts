@@ -6,7 +6,7 @@ import { observeCalls } from './made-calls.js'
 
 jest.setTimeout(600_000)
 
-const PLANS = Array.from({ length: 2_000 }, (_, i) => planOfDrill(drawPlan(i + 1)))
+const PLANS = Array.from({ length: 600 }, (_, i) => planOfDrill(drawPlan(i + 1)))
 const has = (job: Job) => (plan: Plan) =>
   drillKindOf(plan.seed) === 'programs' && plan.programs?.services[0]?.jobs.includes(job)
 const isOf = (kind: string) => (plan: Plan) => drillKindOf(plan.seed) === kind

@@ -13,6 +13,7 @@ const GIVES: Readonly<Record<string, string>> = {
 /** Observes all clients, and returns the documented calls and options that they have used in calls that succeeded. */
 export function observeCalls(): ReadonlySet<string> {
   const made = new Set<string>()
+  const options = new Map([...CALLS.keys()].map((call) => [call, optionsOf(call)]))
   const observed = new WeakSet<object>()
   const observe = <T>(owner: string | undefined, target: T): T => {
     if (owner === undefined || typeof target !== 'object' || target === null || observed.has(target)) return target
@@ -32,8 +33,8 @@ export function observeCalls(): ReadonlySet<string> {
       const succeeded = (value: unknown) => {
         observe(GIVES[call], value)
         const fields = new Set(given.flatMap(fieldsIn))
-        for (const name of [call, ...optionsOf(call).filter((option) => fields.has(option.replace(/.*\./, '')))])
-          made.add(name)
+        made.add(call)
+        for (const option of options.get(call) ?? []) if (fields.has(option.replace(/.*\./, ''))) made.add(option)
       }
       if (result instanceof Promise) result.then(succeeded, () => {})
       else succeeded(result)
