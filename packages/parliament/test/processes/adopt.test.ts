@@ -3,6 +3,7 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
 import { NodeDisk, predecessorsIn } from '@paxon/ledger'
+import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { backupOf } from '../../../../testing/god/backups.js'
 import { run } from '../../src/index.js'
@@ -140,7 +141,7 @@ test('it records no predecessor that still has a president, until it is run agai
   await alpha.citizen.put('shape', 'round', WAIT)
   copy('old/alpha', 'other-disk/alpha')
   const { parliament } = await restoreTo('restored')
-  const me = { name: 'alpha', host: '127.0.0.1', port: 1, url: 'wss://127.0.0.1:1' }
+  const me = { name: nameOf('alpha'), host: '127.0.0.1', port: 1, url: 'wss://127.0.0.1:1' }
   const access = accessWith(at('charter/secret'), (await tlsFilesFrom({ 'tls-ca': at('charter/ca.crt') })).tls)
   const clone = { restored: at('restored'), dir: at('other-disk'), me, founders: [], access, answerMs: DEADLINE_MS }
   expect(await adoptFolder(clone)).toMatchObject({ hasSeat: true, oldRunsAt: expect.stringContaining('127.0.0.1') })
