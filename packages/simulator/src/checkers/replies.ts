@@ -43,6 +43,9 @@ export function checkReplies(
     if (envelope?.kind === 'forget') sessions.forget(envelope.upTo)
     const why = envelope?.kind === 'decree' && outcome !== null ? sessions.objection(number, envelope, outcome) : null
     if (why !== null) verdict.wrong(`decree ${number} ${why}`)
+    for (const { mark } of timeline.uncertain.filter((each) => each.decree === number))
+      if (sessions.mayStillPass(mark))
+        verdict.wrong(`the write ${mark} can still pass after decree ${number}, which has answered a later call`)
     for (const [exchange, answer] of answered.get(number) ?? []) {
       const { request } = exchange
       const why =
@@ -98,13 +101,13 @@ class SessionChecker {
   }
 
   objection(number: number, write: DecreeEnvelope, outcome: DecreeOutcome): string | null {
-    const { session, seq } = write
+    const { session } = write
     const id = idOf(write)
     if (outcome.kind !== 'answered' && outcome.kind !== 'acknowledged') return null
     const acked = Math.max(this.acked.get(session) ?? 0, write.acked)
     this.acked.set(session, acked)
     if (isVoiding(write)) for (const each of voidedIn(write.body)) this.voided.add(idOf({ session, seq: each }))
-    const [first, isGivenUp] = [this.applied.get(id), seq <= acked || this.voided.has(id)]
+    const [first, isGivenUp] = [this.applied.get(id), this.isGivenUp(write)]
     if (outcome.kind === 'acknowledged')
       return isGivenUp || this.forgotten > 0 ? null : `drops the write ${id}, which its client has not given up`
     if (first !== undefined)
@@ -126,6 +129,23 @@ class SessionChecker {
     )
     if (attempts.length === 0 || denials.length < attempts.length) return null
     return `applies ${shown(write.body)}, which was said to have no effect by ${denials.join(', ')}`
+  }
+
+  /** Whether a priest has received the write with this mark, and it is neither refused, applied nor void. */
+  mayStillPass(mark: string): boolean {
+    const pattern = new RegExp(`${mark}(?!\\d)`)
+    const { request } =
+      this.timeline.exchanges.find(
+        ({ request }) => request.type === 'petition' && pattern.test(textOf(request.body)),
+      ) ?? {}
+    if (request?.type !== 'petition' || this.applied.has(idOf(request)) || this.isGivenUp(request)) return false
+    return this.timeline
+      .attemptsOf(request)
+      .some(({ replies: [reply] }) => reply?.type !== 'error' || reply.outcome !== 'none')
+  }
+
+  private isGivenUp(write: Pick<DecreeEnvelope, 'session' | 'seq'>): boolean {
+    return write.seq <= (this.acked.get(write.session) ?? 0) || this.voided.has(idOf(write))
   }
 
   objectionToAnswer(write: Request<'petition'>, { decree, body }: Answer): string | null {

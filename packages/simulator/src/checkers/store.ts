@@ -4,12 +4,10 @@ import {
   type DecreeEnvelope,
   decodeEnvelope,
   getQuestion,
-  isRenewal,
   type KeyValueLaw,
   LawExecutor,
   type LockState,
   type Operation,
-  type RenewAnswer,
   readOnceRefusal,
   readOperation,
   type SweepEnvelope,
@@ -42,8 +40,6 @@ export class StoreChecker {
   private readonly written = new Map<string, number>()
   /** By decree, when the first attempt of its write arrived. */
   private readonly askedAt = new Map<number, number>()
-  /** By lease, when the last renewal arrived that a priest has confirmed. */
-  private readonly renewedAt = new Map<number, number>()
   /** The least remaining time that each TTL has shown. */
   private readonly leftMs = new WeakMap<object, number>()
   /** Whether the current decree is a sweep or an expiry that has taken effect. */
@@ -62,11 +58,6 @@ export class StoreChecker {
     this.clockRate = clockRate
     this.verdict = verdict
     ;[this.law, this.executor] = this.newLaw()
-    for (const { request, replies, arrivedAt } of timeline.exchanges) {
-      if (request.type !== 'inquiry' || replies[0]?.type !== 'answer' || !isRenewal(request.body)) continue
-      for (const renewed of readJson<Partial<RenewAnswer>>(replies[0].body).leases ?? [])
-        if (renewed !== null) this.renewedAt.set(renewed.lease, arrivedAt)
-    }
   }
 
   private newLaw(): [KeyValueLaw, LawExecutor] {
@@ -107,6 +98,8 @@ export class StoreChecker {
     this.askedAt.set(number, this.timeline.attemptsOf(write)[0]?.arrivedAt ?? 0)
     const operation = readOperation(body, this.executor.level)
     const answer = readJson<{ refused?: unknown; ok?: boolean }>(bytes)
+    // A refused transaction may have been carried out in part, and must have been undone.
+    if (answer.refused !== undefined && typeof operation !== 'string' && 'then' in operation) this.compareKeys(number)
     // Other checkers judge repeats of tagged writes and refusals for lack of room. Here they must change nothing.
     const lacksRoom = this.hasLimits && /bytes/.test(`${answer.refused}`)
     if (typeof operation === 'string' || lacksRoom || readOnceRefusal(bytes) !== null) return
@@ -128,7 +121,7 @@ export class StoreChecker {
     const { model } = this
     this.hasTakenEffect = true
     for (const lease of leases) {
-      const since = Math.max(this.askedAt.get(lease) ?? 0, this.renewedAt.get(lease) ?? 0)
+      const since = Math.max(this.askedAt.get(lease) ?? 0, this.timeline.renewedAt(lease))
       const [ttlMs, ageMs] = [model.leases.after(number, lease), this.ageAt(number, since)]
       if (ttlMs === null || ageMs < ttlMs)
         this.verdict.wrong(`decree ${number} ends lease ${lease} of ${ttlMs} ms, which was renewed ${ageMs} ms ago`)
@@ -185,6 +178,11 @@ export class StoreChecker {
     }
   }
 
+  private compareKeys(number: number): void {
+    for (const [key, entry] of this.model.keys.allAfter(number))
+      if (entry.lease !== null || entry.ttl !== null) this.compareKey(number, key, entry)
+  }
+
   private compareKey(number: number, key: string, entry: Entry | null): void {
     const stored = this.ask<{ ttlMs?: number }>(getQuestion(key))
     this.expect(number, key, stored, { ...shown(entry), lease: entry?.lease ?? undefined })
@@ -216,9 +214,8 @@ export class StoreChecker {
     this.executor.restore(snapshot)
     if (!sameDecree(snapshot, this.executor.snapshot()))
       this.verdict.wrong(`the snapshot of decree ${number} changes when it is restored and saved again`)
-    const { keys, locks, leases } = this.model
-    for (const [key, entry] of keys.allAfter(number))
-      if (entry.lease !== null || entry.ttl !== null) this.compareKey(number, key, entry)
+    const { locks, leases } = this.model
+    this.compareKeys(number)
     for (const [name] of locks.allAfter(number)) this.compareLock(number, name)
     const living = [...this.law.leasesFrom(1)].map(({ lease, ttl }) => [lease, ttl])
     this.expect(number, 'the leases', living, leases.allAfter(number))

@@ -1,7 +1,8 @@
-import { decodeEnvelope, type Envelope, isRenewal, nameOfOperation } from '@paxon/law'
+import { decodeEnvelope, type Envelope, isRenewal, nameOfOperation, type RenewAnswer } from '@paxon/law'
 import type { Connection } from '@paxon/messenger'
 import type { Decree } from '@paxon/synod'
 import { BadFrame, type CitizenReply, type CitizenRequest, decodeReplies, decodeRequests } from '@paxon/wire'
+import { readJson } from '../world/law.js'
 import type { Tap } from '../world/process.js'
 import type { Scheduler } from '../world/scheduler.js'
 
@@ -29,7 +30,10 @@ export interface Moment {
 
 /** Something that a program believes it has, such as a lock. */
 export interface Reliance {
-  readonly isSafe: () => boolean
+  /** Aborts when the program stops believing it. */
+  readonly signal: AbortSignal
+  /** Whether the program is running, so that it would notice an abort. */
+  readonly isAwake: () => boolean
   /** The last decree that had been applied while the program relied on it, and when that was. */
   last: { readonly decree: number; readonly at: number } | null
 }
@@ -40,6 +44,8 @@ export interface Reliance {
  */
 export class Timeline {
   readonly exchanges: Exchange[] = []
+  /** The writes of unknown outcome that must have passed or been voided by some decree, each by a text in its body. */
+  readonly uncertain: { readonly mark: string; readonly decree: number }[] = []
   /** The host of each client's connection, oldest first. */
   readonly clients: string[] = []
   /** The last decree that has changed a law at any priest. */
@@ -97,6 +103,19 @@ export class Timeline {
     return exchange
   }
 
+  /** When the last request arrived, up to `at`, by which a priest has begun a lease or confirmed its renewal. */
+  renewedAt(lease: number, at = Number.POSITIVE_INFINITY): number {
+    const renews = ({ request, replies: [reply], arrivedAt }: Exchange) => {
+      if (arrivedAt > at || reply?.type !== 'answer') return false
+      if (request.type !== 'inquiry' || !isRenewal(request.body)) return false
+      return readJson<Partial<RenewAnswer>>(reply.body).leases?.some((each) => each?.lease === lease)
+    }
+    const [begun] = this.exchanges.flatMap(({ request, replies: [reply] }) =>
+      request.type === 'petition' && reply?.type === 'answer' && reply.decree === lease ? this.attemptsOf(request) : [],
+    )
+    return Math.max(begun?.arrivedAt ?? 0, ...this.exchanges.filter(renews).map(({ arrivedAt }) => arrivedAt))
+  }
+
   /** Returns all attempts of one write, in the order of their arrival. */
   attemptsOf(write: Numbered): readonly Exchange[] {
     return this.attempts.get(idOf(write)) ?? []
@@ -135,16 +154,19 @@ export class Timeline {
   async whileRelying<T>(reliance: Reliance, during: () => Promise<T>): Promise<T> {
     this.look(reliance)
     this.reliances.add(reliance)
+    const untilNow = () => this.look(reliance, true)
+    reliance.signal.addEventListener('abort', untilNow)
     try {
       return await during()
     } finally {
       this.look(reliance)
       this.reliances.delete(reliance)
+      reliance.signal.removeEventListener('abort', untilNow)
     }
   }
 
-  private look(reliance: Reliance): void {
-    if (reliance.isSafe()) reliance.last = { decree: this.applied, at: this.clock.now }
+  private look(reliance: Reliance, relies = !reliance.signal.aborted): void {
+    if (relies && reliance.isAwake()) reliance.last = { decree: this.applied, at: this.clock.now }
   }
 }
 

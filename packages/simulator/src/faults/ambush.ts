@@ -34,6 +34,10 @@ export class Ambush {
   private readonly chance: Chance
   /** How often each kind of moment has occurred; null for a kind that this run ignores. */
   private readonly counts = new Map<string, number | null>()
+  /** Functions that end the stalls which wait for a moment. */
+  private readonly waiting = new Set<() => void>()
+  /** The kinds of moments that have occurred since the last of those stalls began. */
+  private readonly passed = new Set<string>()
   /** The decree that must be applied before the next strike. */
   private restsUntil: number
 
@@ -48,6 +52,8 @@ export class Ambush {
   meet(moment: Moment): void {
     const { chance, plan, counts } = this
     const { scheduler, timeline } = this.world
+    if (this.site.hasEnded()) return
+    if (this.waiting.size > 0 && /^(proposes|logs)/.test(moment.kind)) this.mayEndStalls(moment)
     if (!counts.has(moment.kind)) counts.set(moment.kind, chance.happens(plan.momentShare) ? 0 : null)
     const count = counts.get(moment.kind) ?? null
     if (count === null || plan.strikes.length === 0 || timeline.applied < this.restsUntil) return
@@ -63,6 +69,25 @@ export class Ambush {
     } while (chance.happens(0.3))
   }
 
+  /**
+   * May deliver the stalled frames at a kind of moment that is new in this run or since the stall, such as the proposal
+   * to end a lease. Often the disks hang meanwhile, so that the frames meet a decree in flight.
+   */
+  private mayEndStalls({ kind }: Moment): void {
+    const { chance, site, waiting, passed } = this
+    if (passed.has(kind)) return
+    passed.add(kind)
+    if (!chance.happens(this.counts.has(kind) ? 0.05 : 0.5)) return
+    this.world.trace.log(this.world.scheduler.now, '*', `stalls end as a priest ${kind}`)
+    for (const end of waiting) this.world.scheduler.after(0, end)
+    if (chance.happens(0.5)) return
+    const ms = chance.logBetween(20, 300)
+    for (const { disk } of site.hosts()) {
+      disk.hang()
+      site.repairLater(() => disk.release(), ms)
+    }
+  }
+
   private strike(strike: Strike, { kind, priest, client }: Moment): void {
     const { chance, site } = this
     const { links, trace, scheduler } = this.world
@@ -74,13 +99,18 @@ export class Ambush {
     const [low, high] = chance.pick(LASTS_MS)
     const ms = chance.logBetween(low, high)
     const peers = hosts.filter((each) => each !== host).map(({ hostname }) => hostname)
-    /** Stalls links for `ms`. Then their frames arrive, unless `before` resets the connections. */
+    /** Stalls links for `ms` or until some moment. Then their frames arrive, unless `before` resets them. */
     const stall = (pairs: readonly (readonly [from: string, to: string])[], before = () => {}) => {
       const mends = pairs.map(([from, to]) => links.cut(from, to))
-      site.repairLater(() => {
+      const waits = chance.happens(0.4)
+      const end = () => {
+        if (waits && !this.waiting.delete(end)) return
         before()
         for (const mend of mends) mend()
-      }, ms)
+      }
+      if (waits) this.waiting.add(end)
+      if (waits) this.passed.clear()
+      site.repairLater(end, waits ? LASTS_MS[2][1] : ms)
     }
     const inward = peers.map((peer) => [peer, host.hostname] as const)
     const outward = peers.map((peer) => [host.hostname, peer] as const)
@@ -106,7 +136,7 @@ export class Ambush {
       case 'lost requests':
         return reset()
       case 'client cut off':
-        return site.repairLater(links.isolate(victim, true), ms)
+        return stall(hosts.flatMap(({ hostname }) => [[victim, hostname] as const, [hostname, victim] as const]))
       case 'client frozen':
       case 'client ends':
         return site.strikeProgram(strike, victim, ms)

@@ -39,7 +39,10 @@ async function holdLease(program: Program, chance: Chance, offer: (lease: Lease)
     await program.relying(
       call,
       signal,
-      ({ leases }, { decree }) => (leases.after(decree, id) ? null : `it relied on lease ${id} after decree ${decree}`),
+      (store, { decree, at }) =>
+        store.leases.after(decree, id)
+          ? program.objectionToTrust(store, id, at)
+          : `it relied on lease ${id} after decree ${decree}`,
       () => program.wait(chance.logBetween(20, 2 * scene.ttlMs), signal),
     )
     if (scene.isQuiet && signal.aborted && !program.isEnding) program.wrong(call, 'it has lost its lease')
@@ -91,7 +94,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
   const calls: Calls = isTyped ? citizen.json<string>(KEYS) : citizen
   const name = chance.pick(TEXTS)
   const [key, given] = [KEYS + name, isTyped ? name : KEYS + name]
-  const counter = () => KEYS + chance.pick(chance.happens(0.05) ? TEXTS : COUNTERS)
+  const counter = () => KEYS + chance.pick(chance.happens(0.12) ? TEXTS : COUNTERS)
   const isLong = () => scene.habit('has only long TTLs', 0.3) || chance.happens(0.3)
   const ttl = () => Math.round(isLong() ? chance.logBetween(...LONG_MS) : chance.logBetween(1, scene.ttlMs))
   const lease = chance.happens(0.4) ? ownLease : undefined
@@ -246,7 +249,8 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
           const large = chance.happens(0.03) ? some(chance.pick([300, 2_000]), anyStep) : []
           const request = {
             if: some(2, condition),
-            then: [...some(3, anyStep), ...large, mark],
+            // Incrementing the mark fails, so that the law must undo all earlier steps.
+            then: [...some(3, anyStep), ...large, mark, ...(chance.happens(0.15) ? [{ increment: mark.put }] : [])],
             else: options.lock === undefined ? [...some(2, anyStep), mark] : [{ get: key }],
           } satisfies TransactRequest<TransactStep[], TransactStep[]>
           const meant: Transaction = {

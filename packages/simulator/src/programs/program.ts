@@ -164,6 +164,8 @@ const SLOW_MS = [10, 6_000] as const
 
 /** The grace period after its deadline for a call to settle, or to report to `onError` why it waits. */
 const LATE_MS = 1_000
+/** How late the library's timers may be, since they are set in whole milliseconds. */
+const TIMER_MS = 2
 
 /** One process of a service, from start to exit. Its jobs make their library calls through it. */
 export class Program extends SimulatedProgram<ServicePlan> {
@@ -230,12 +232,28 @@ export class Program extends SimulatedProgram<ServicePlan> {
     }
     this.open.delete(call)
     if (call.outcome === 'unknown') this.uncertain.push(call)
-    if (call.outcome === 'done' && call.settlesEarlier) for (const each of uncertain) each.settledBy ??= call
+    if (call.outcome === 'done' && call.settlesEarlier) this.settle(uncertain, call)
     if (this.scene.isQuiet && call.error instanceof ParliamentError && isOutage(call.error.code) && !this.isEnding)
       this.world.verdict.noProgress(`${call}, although nothing has failed: ${call.error.message}`)
     this.note(String(call), call.error?.message)
     if (this.open.size === 0) this.onSettled()
     return call
+  }
+
+  private settle(uncertain: readonly Call[], by: Call): void {
+    const { decree } = Object(by.result)
+    for (const call of uncertain.filter(({ settledBy }) => settledBy === null)) {
+      call.settledBy = by
+      // While disks are full, a read settles nothing. Drills have no such fault.
+      if (this.scene.isDrill && call.settlesEarlier) this.world.timeline.uncertain.push({ mark: call.tag, decree })
+    }
+  }
+
+  /** Returns what is wrong if the program has relied on a lease at `at`. It must stop a fifth of the TTL early. */
+  objectionToTrust({ leases }: StoreModel, lease: number, at: number): string | null {
+    const ageMs = (at - this.world.timeline.renewedAt(lease, at)) * this.plan.clockRate
+    const trustedMs = 0.8 * (leases.after(lease, lease) ?? 0) + TIMER_MS
+    return ageMs <= trustedMs ? null : `it relied on lease ${lease} ${ageMs} ms after its last renewal had arrived`
   }
 
   /** Fails the run unless the call settles by its deadline. */
@@ -278,7 +296,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     during: () => Promise<T>,
   ): Promise<T> {
     // A frozen program cannot notice a loss. Fencing tokens protect its writes.
-    const reliance: Reliance = { isSafe: () => !signal.aborted && this.process.isUpToDate, last: null }
+    const reliance: Reliance = { signal, isAwake: () => this.process.isUpToDate, last: null }
     this.check(call, (_, store) => reliance.last && objection(store, reliance.last))
     return this.world.timeline.whileRelying(reliance, during)
   }
@@ -294,7 +312,10 @@ export class Program extends SimulatedProgram<ServicePlan> {
     const objection = (store: StoreModel, { decree, at }: NonNullable<Reliance['last']>) => {
       for (const [name, token] of Object.entries(tokens)) {
         const isMine = (holder: Holder) => holder.token === token && isOwn(holder, value)
-        if (store.lockAfter(decree, name).holders.some(isMine)) continue
+        const mine = store.lockAfter(decree, name).holders.filter(isMine)
+        const [why, ...others] = mine.map(({ lease }) => this.objectionToTrust(store, lease, at))
+        if (why && !others.includes(null) && value !== undefined) return why
+        if (mine.length > 0) continue
         const taken = store.taken.findLast((each) => each.lock === name && each.decree <= decree && isMine(each))
         if (taken === undefined || at - this.world.timeline.appliedAt(taken.decree) > this.scene.ttlMs / CLOCK_RATES[0])
           return `it relied on ${name} with token ${token} at ${at} ms, and did not hold it after decree ${decree}`

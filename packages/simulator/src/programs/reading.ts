@@ -1,4 +1,4 @@
-import type { Entry, Got, HistoryReach, Mirror } from '@paxon/citizen'
+import type { Entry, Got, HistoryReach, KeyChange, Mirror } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { shown as asRead, byName, difference } from '../checkers/store-model.js'
 import type { Chance } from '../world/chance.js'
@@ -97,17 +97,21 @@ export function past(program: Program, chance: Chance): void {
     const stumblesAt = chance.integer(1, 10)
     const { signal } = program.limits(chance)
     const got: string[] = []
+    const unsure = new Set<string>()
     program.check(call, (replay) => {
-      // Expect each key's exact `lifetime` (lease, TTL or permanent). `past` can always work it out here, because the
-      // programs' transactions have only one branch.
+      // Expect each key's exact `lifetime` (lease, TTL or permanent). `past` can work it out unless a transaction has
+      // two branches or deletes a prefix, as those of drills do outside of the cells and orders.
+      const lifetimeOf = (write: KeyChange) => (unsure.has(write.key) ? 'unknown' : replay.lifetimeOf(write))
       const all = [...replay.stateAfter(before - 1, keys).values()]
         .sort((a, b) => (a.key < b.key ? -1 : 1))
-        .map((write) => `${write.key} ${write.value} ${write.version} ${replay.lifetimeOf(write)}`)
+        .map((write) => `${write.key} ${write.value} ${write.version} ${lifetimeOf(write)}`)
       const expected = call.outcome === 'done' ? all : all.slice(0, got.length)
       return expected.join() === got.join() ? null : `before decree ${before} it gave [${got}] instead of [${expected}]`
     })
     for await (const { key, value, version, lifetime } of program.citizen.past(keys, { before, signal })) {
       got.push(`${key} ${value} ${version} ${lifetime}`)
+      const mayBeUnsure = program.scene.isDrill && !key.startsWith(CELLS) && !key.startsWith(ORDERS)
+      if (lifetime === 'unknown' && mayBeUnsure) unsure.add(key)
       if (got.length === stumblesAt) await program.stumble(chance, signal)
     }
     return got.length

@@ -100,13 +100,14 @@ async function holdAsAsked(
       const got = granted.map((each) => [each.shared, each.permits, store.leases.after(token, each.lease)].join())
       return got.includes(asked) ? null : `decree ${token} has granted ${name} as [${got}] instead of ${asked}`
     })
+  const mayBeTaken = scene.habit('steals', 0.4) || scene.habit('frees locks', 0.4)
   await program.holding(call, tokens, held.signal, value, async () => {
     if (chance.happens(0.3)) await writeKey(program, chance, { lock: held })
-    await program.wait(chance.logBetween(1, chance.happens(0.15) ? 1_500 : 300), held.signal)
+    const isLong = chance.happens(mayBeTaken ? 0.4 : 0.1)
+    await program.wait(isLong ? chance.between(1, 2) * scene.ttlMs : chance.logBetween(1, 300), held.signal)
     await program.stumble(chance, held.signal)
   })
-  const mayLose =
-    holdMs !== undefined || program.isEnding || scene.habit('steals', 0.4) || scene.habit('frees locks', 0.4)
+  const mayLose = holdMs !== undefined || program.isEnding || mayBeTaken
   if (scene.isQuiet && held.signal.aborted && !mayLose) program.wrong(call, 'it has lost its lock')
   if (chance.happens(0.2) && program.draws('ignores its signal', chance))
     void program
