@@ -30,11 +30,17 @@ test('a backup is restored from a pipe with gzip, and its locks and leases are n
   expect(refounded).toMatchObject([{ leases: { ended: true, holders: [{ lock: 'nightly' }] } }])
 })
 
-test('restore and refound warn if the decree numbers come from a clock that was ahead', async () => {
+test('restore and refound need --above if the decree numbers come from a clock that was ahead', async () => {
   writeFileSync(terminal.path('ahead.backup'), backupOf({ decree: (Date.UTC(2099, 0) / 1_000) * 2 ** 21 }))
-  const warned = { code: 0, stderr: expect.stringMatching(/warning.*2099-01-01.*fencing tokens/) }
-  expect(await terminal.run(['restore', 'ahead.backup', '--dir', 'ahead'])).toMatchObject(warned)
-  expect(await terminal.run(['refound', 'ahead/alpha', '--dir', 'still-ahead'])).toMatchObject(warned)
+  for (const words of [
+    ['restore', 'ahead.backup', '--dir', 'ahead'],
+    ['refound', 'ahead/alpha', '--dir', 'still-ahead'],
+  ]) {
+    const { code, stderr } = await terminal.run(words)
+    const [, above = ''] = /2099-01-01.*fencing tokens.*--above.*such as (\d+)/.exec(stderr) ?? []
+    expect(code).toBe(2)
+    expect(await terminal.json([...words, '--above', above])).toMatchObject([{ decree: Number(above) }])
+  }
 })
 
 test('with --port 0 the restored island draws free ports, and all are known when it is ready', async () => {
