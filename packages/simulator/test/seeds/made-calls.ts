@@ -21,7 +21,7 @@ export function observeCalls(): ReadonlySet<string> {
     for (const call of CALLS.keys()) {
       const member = call.slice(owner.length).replace(/^\./, '')
       const key = member === '[Symbol.asyncDispose]' ? Symbol.asyncDispose : member
-      if (call === callName(owner, member)) Object.assign(target, { [key]: recording(call, Reflect.get(target, key)) })
+      if (call === callName(owner, member)) Object.assign(target, { [key]: recording(call, Object(target)[key]) })
     }
     return target
   }

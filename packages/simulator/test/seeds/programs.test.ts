@@ -182,7 +182,9 @@ describe('a planted bug is found:', () => {
       delete Object(this).holds
       return answer
     })
-    expect(await firstComplaint(only({ jobs: ['write'], lifeMs: 1e9 }))).toMatch(/update .* lost an update/)
+    expect(await firstComplaint(only({ jobs: ['write'], lifeMs: 1e9 }))).toMatch(
+      /the answer to .*"after".*"ok":true.* instead of/,
+    )
   })
 
   test('an update that throws or changes nothing counts on a predecessor that has failed', async () => {
