@@ -109,9 +109,21 @@ test('a priest that is killed again and again may exchange long hellos each time
 })
 
 test('a priest that receives a snapshot is dialled again while its slow disk reopens the ledger', async () => {
+  // The slow priest is cut off until the others have dropped the decrees that it lacks.
+  jest.spyOn(LastingFaults.prototype, 'begin').mockImplementation(function (this: LastingFaults, _, order) {
+    const { scheduler, links } = Reflect.get(this, 'world')
+    scheduler.after(12_000, links.isolate(order?.at(-1)?.name, true))
+    return true
+  })
+  const changes = {
+    faults: {},
+    safetyMs: 100,
+    snapshots: { history: 0, snapshotIntervals: { decrees: 2, bytes: 2_000 } },
+    gray: { ...CALM, slowSyncMs: 400, valueAfterMs: 25_000 },
+  }
   const lines: string[] = []
-  const outcome = await simulate({ seed: 910_000_380, changePlan: (plan) => plan, onLine: (line) => lines.push(line) })
-  expect(outcome).toMatchObject({ why: null, plan: { gray: { faults: [] } } })
+  const changePlan = (plan: Plan) => ({ ...small(plan), ...changes })
+  expect((await simulate({ seed, changePlan, onLine: (line) => lines.push(line) })).why).toBeNull()
   expect(lines.join('\n')).toMatch(/gray failures begin.*received the snapshot.*absent \(no connection\)/s)
 })
 
