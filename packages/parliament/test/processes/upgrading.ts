@@ -6,6 +6,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 import { CitizenProcess, releasedService, WITH_DATA } from './released.js'
+import { Shop } from './shop.js'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
@@ -15,25 +16,26 @@ const ROUNDS = 8
  * The tests of a parliament of the last release, which is upgraded one priest at a time. Clients of both releases use
  * it throughout, which covers both orders: new clients begin with old priests, and old clients end with new priests.
  * Under `serve` it also takes each step of UPGRADES: the level is held, all priests go back and forth, and a service
- * moves from the rights file to an account.
+ * moves from the rights file to an account. An older account has locks, consumers and a caller over HTTP.
  */
 export function testUpgrade(mode: Cluster['mode']): void {
   const { release, level } = LAST
   const byTheManual = mode === 'serve'
   const hold = byTheManual ? ['--hold-level', `${level}`] : []
   let billing: Service | undefined
+  let shop: Shop | undefined
   let island: Cluster
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
-  const work = () => Promise.all([...citizens.map((each) => each.more(ROUNDS / 2)), billing?.count()])
+  const work = () => Promise.all([...citizens.map((each) => each.more(ROUNDS / 2)), billing?.count(), shop?.more()])
   const restartEach = async (priests: readonly string[], as: string, flags: readonly string[] = []) => {
     for (const priest of priests) await restart(island, priest, as, flags)
     await work()
   }
   const expectAgreement = async () => {
-    for (const each of citizens) each.order('hold')
+    for (const each of [...citizens, shop]) each?.order('hold')
     expect(await agree(island)).toEqual([level, level, level])
-    for (const each of citizens) each.order('work')
+    for (const each of [...citizens, shop]) each?.order('work')
   }
   beforeAll(async () => {
     island = new Cluster({ mode, release })
@@ -41,11 +43,16 @@ export function testUpgrade(mode: Cluster['mode']): void {
     await startStored(island, ...(mode === 'up' ? ['--no-restart'] : []))
     await island.all('have the stored ledgers, which are cut', ({ keptFrom = 1 }) => keptFrom > 1)
   })
-  afterAll(() => island.remove())
+  afterAll(async () => {
+    await shop?.close()
+    await island.remove()
+  })
 
   test('serves clients of this build before any priest is upgraded', async () => {
     citizens = [release, THIS_BUILD].map((each, at) => new CitizenProcess(island, each, `of ${at}`))
     hasConsumed = consume(island)
+    if (byTheManual) shop = new Shop(island)
+    await shop?.open([release, THIS_BUILD])
     await work()
     await expectAgreement()
   })
@@ -85,6 +92,7 @@ export function testUpgrade(mode: Cluster['mode']): void {
 
   test('has every acknowledged write', async () => {
     const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
+    await shop?.expectWhole()
     await agree(island)
     expect((await run('inquire', 'counter', ...island.target)).said[0]?.value).toBe(`${counted}`)
     await hasConsumed(counted)
