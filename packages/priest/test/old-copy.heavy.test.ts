@@ -79,7 +79,9 @@ test('health notes a ledger with other decrees for as long as its folder exists,
   const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
   const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
   const health = () =>
-    judgeHealth([alpha, beta, gamma].map(({ status }) => ({ ...status, parliament: status.parliament ?? null, absent: false })))
+    judgeHealth(
+      [alpha, beta, gamma].map(({ status }) => ({ ...status, parliament: status.parliament ?? null, absent: false })),
+    )
   const areWhole = () => island.until(() => [alpha, beta, gamma].every((host) => host.get('/ready')?.status === 200))
   // Gamma is away when the copy is made, and alpha while the copy and gamma pass other decrees.
   await island.pass(1_000)

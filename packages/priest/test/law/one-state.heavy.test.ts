@@ -121,7 +121,8 @@ describe('after a kill just behind an answer', () => {
     expect(await balanceAt(bank, 'alpha')).toBe(110)
   })
 
-  test('a priest that had wrong code is overruled by the majority, and stops no other', async () => {
+  /** Returns just after gamma has given another answer than its peers, which none has noticed yet. */
+  async function withWrongAnswerAtGamma() {
     const bank = await setUp()
     const { island } = bank
     await bank.bound()
@@ -129,12 +130,31 @@ describe('after a kill just behind an answer', () => {
     await bank.ready()
     await bank.done(bank.commands.deposit('ada', 10))
     const { applied } = island.president.status
-    await island.until(() => island.host('gamma').status.applied >= applied)
+    await island.until(() => NAMES.every((name) => island.host(name).status.applied >= applied))
+    return bank
+  }
+
+  test('a priest that had wrong code is overruled by the majority, and stops no other', async () => {
+    const bank = await withWrongAnswerAtGamma()
     bank.restart(Bank, ['gamma'])
-    await island.until(() => halts(bank, ['gamma'])[0] === true)
-    await island.pass(6_000)
+    await bank.island.until(() => halts(bank, ['gamma'])[0] === true)
+    await bank.island.pass(6_000)
     expect(await Promise.all(NAMES.map((name) => balanceAt(bank, name)))).toEqual([110, 110, 110])
   })
+
+  test.each(['alpha gamma beta', 'gamma alpha beta', 'alpha beta gamma'])(
+    'also if all are killed, and return in the order %s',
+    async (order) => {
+      const bank = await withWrongAnswerAtGamma()
+      for (const name of NAMES) bank.island.host(name).kill()
+      for (const name of order.split(' ')) {
+        bank.restart(Bank, [name])
+        await bank.island.pass(1_000)
+      }
+      await bank.island.pass(6_000)
+      expect(await Promise.all(NAMES.map((name) => balanceAt(bank, name)))).toEqual([110, 110, 110])
+    },
+  )
 })
 
 test('a priest that has lost the snapshot of a pause does not replay earlier commands with the new law', async () => {
