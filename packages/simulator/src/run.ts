@@ -50,6 +50,7 @@ import { forbidRealTime, Scheduler } from './world/scheduler.js'
 import { Trace } from './world/trace.js'
 import { SimulatedWatcher } from './world/watchers.js'
 import { ExpiringWriter } from './world/writers.js'
+import { giveUpWrongAnswers } from './world/wrong-answers.js'
 
 export interface RunOptions {
   readonly seed: number
@@ -444,6 +445,7 @@ class SeedRun {
     for (const user of this.users) user.finish()
     if (plan.rival !== null && !(await this.decidesRace())) return
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
+    await giveUpWrongAnswers(this.world, this.hosts)
     if (!(await this.toleratesLiveDamage())) return
     if (!(await this.concludesRollChanges())) return
     if (!(await this.toleratesLastingFaults())) return

@@ -16,6 +16,7 @@ import {
   type PriestPlan,
   RIVAL,
   type RivalPlan,
+  SMALL_PAGE_BYTES,
   type WriterPlan,
 } from './plan.js'
 
@@ -142,7 +143,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
   return {
     seed,
     alpha: drawAlpha(chance.split('alpha')),
-    pageBytes: chance.split('pages').pick([16, 32, 64]) * 1024,
+    pageBytes: chance.split('pages').pick([SMALL_PAGE_BYTES, 32 * 1024, 64 * 1024]),
     priests,
     rollChanges: null,
     secret: chance.split('secret').happens(1 / 3) ? 'open sesame, please' : null,

@@ -125,6 +125,12 @@ export interface DrillPlan {
   readonly restDecrees: number
 }
 
+/**
+ * A page that is full after a few batches. Its header, seals, mark and checkpoint take 20 KiB. A page that cannot hold
+ * them is extended by 64 KiB, so a smaller size would make new pages and cuts rare.
+ */
+export const SMALL_PAGE_BYTES = 24 * 1024
+
 /** Faults of one priest that also happen at random times. */
 export const PRIEST_STRIKES = [
   'kill',

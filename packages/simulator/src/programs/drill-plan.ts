@@ -1,7 +1,7 @@
 import { LATEST_LEVEL } from '@paxon/law'
 import { drawLeases, drawPriest, drawRollChanges, NAMES } from '../faults/draw-plan.js'
 import { isLedgerFault } from '../faults/ledger-faults.js'
-import { CLOCK_RATES, FAULTS, type Plan, STRIKES, type WriterPlan } from '../faults/plan.js'
+import { CLOCK_RATES, FAULTS, type Plan, SMALL_PAGE_BYTES, STRIKES, type WriterPlan } from '../faults/plan.js'
 import { planOfAccounts } from '../world/accounts.js'
 import { Chance } from '../world/chance.js'
 import { planOfDeploys } from '../world/deploys.js'
@@ -108,7 +108,7 @@ function withPrograms(usual: Plan): Plan {
     },
     programs: { services, ttlMs, aheadMs: 0, shortOfRoom: null, outage: null },
     alpha: chance.pick([2, 8, 32]),
-    pageBytes: 16 * 1024,
+    pageBytes: SMALL_PAGE_BYTES,
     priests: names.map((name) => {
       const priest = drawPriest(name, chance.split(name))
       const disk = { ...priest.disk, syncMs: chance.logBetween(0.2, 8), slowProbability: 0, shortWrites: false }

@@ -1,4 +1,4 @@
-import { CLOCK_RATES, GOD, type Plan } from '../faults/plan.js'
+import { CLOCK_RATES, GOD, type Plan, SMALL_PAGE_BYTES } from '../faults/plan.js'
 import { Chance } from '../world/chance.js'
 import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.js'
 
@@ -12,7 +12,7 @@ const LONG_TTL_MS = 12_000
 const SHORT_HISTORY_SHARE = 3 / 4
 const SHORT_HISTORY = {
   alpha: 2,
-  pageBytes: 16 * 1024,
+  pageBytes: SMALL_PAGE_BYTES,
   snapshots: { snapshotIntervals: { decrees: 8, bytes: 2_000 }, history: 1 },
 } as const
 const ABSENCE_MS = [2_500, 5_000] as const

@@ -59,6 +59,11 @@ export class FaultyLaw {
     }
   }
 
+  /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
+  get hasEndedUnnoticed(): boolean {
+    return this.callsAtEnd !== null && !this.isNoticed
+  }
+
   /** Records that the priest has noticed a fault of its law. */
   noticed(): void {
     this.isNoticed = true

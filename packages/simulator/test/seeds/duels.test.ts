@@ -39,7 +39,8 @@ test('duels find that a client gets the answer of another decree', async () => {
   for (const { seed } of plans.filter((plan) => duelKindOf(plan.seed) === 'plain')) {
     why = (await simulateDuels({ seed })).why
     jest.clearAllMocks()
-    if (why !== null) break
+    // The bug also makes reads stale, which another check may find first.
+    if (why?.includes('in the ledgers it is')) break
   }
   expect(why).toMatch(/in the ledgers it is/)
 })

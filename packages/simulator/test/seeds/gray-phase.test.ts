@@ -71,7 +71,9 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
 
 test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
   const plan = { alpha: 1, gray: { faults: ['isolated'], strikesPresident: false } }
-  expect(await simulate({ seed: 731_000_329 })).toMatchObject({ why: null, plan })
+  // With alpha 1, the four slow syncs of a new page would use up the allowed pause.
+  const changePlan = (drawn: Plan): Plan => ({ ...drawn, pageBytes: 64 * 1024 })
+  expect(await simulate({ seed: 731_000_329, changePlan })).toMatchObject({ why: null, plan })
 })
 
 test('earlier ballots do not count if the phase begins while no priest follows a president', async () => {

@@ -11,6 +11,7 @@ import { HistoryCopy } from '../../../priest/src/snapshots/history-copy.js'
 import { ChangeHistory } from '../../../priest/src/store/change-history.js'
 import { Sweeper } from '../../../priest/src/store/key-expiry-sweeper.js'
 import { LeaseKeeper } from '../../../priest/src/store/lease-keeper.js'
+import { Timeline } from '../../src/checkers/timeline.js'
 import type { HolderPlan } from '../../src/faults/plan.js'
 import { drawPlan, type Plan, simulate } from '../../src/index.js'
 import { firstFailure, small } from './first-failure.js'
@@ -91,9 +92,12 @@ describe('a planted bug is found:', () => {
     })
     // A stale read shows only if other clients write meanwhile.
     const changePlan = (plan: Plan): Plan => ({ ...only({ isolation: 600 })(plan), citizens: plan.citizens })
+    expect((await firstFailure({ changePlan })).why).toMatch(/a priest had answered with decree \d+ before it arrived/)
+    // Without the replies of the priests, the calls of the clients show it.
+    jest.spyOn(Timeline.prototype, 'tapOf').mockReturnValue({ sent() {} })
     const { ending, why } = await firstFailure({ changePlan })
     expect(ending).toBe('wrong')
-    expect(why).toContain('is not linearizable')
+    expect(why).toMatch(/is not linearizable|after the later call .*\(linearizable\)/)
   })
 
   const withWriters = Array.from({ length: 100 }, (_, i) => i).find((seed) => drawPlan(seed).writers.length > 1) ?? 0

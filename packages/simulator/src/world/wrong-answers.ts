@@ -1,0 +1,22 @@
+import { LAST_ANSWERS_FILE } from '@paxon/priest'
+import type { PriestHost, World } from './hosts.js'
+
+/** Enough for an election, and for a halted priest to ask twice whether a majority has overruled the answers. */
+const OVERRULING_MS = 15_000
+
+/**
+ * Acts as the operator after a priest was killed with a wrong state. Peers that have lost their own last answers cannot
+ * tell that from an edit of the law, so they halt. If no majority is left to overrule the wrong answers, the operator
+ * gives those up, as the priests' message advises.
+ */
+export async function giveUpWrongAnswers({ faultyLaw, scheduler, verdict }: World, hosts: readonly PriestHost[]) {
+  if (!faultyLaw?.hasEndedUnnoticed) return
+  await scheduler.runUntil(() => !verdict.isClean, OVERRULING_MS)
+  const seated = hosts.filter(({ status }) => status?.role === 'legislator')
+  const halted = seated.filter(({ status }) => status?.ownLaw?.halted?.includes(LAST_ANSWERS_FILE))
+  if (halted.length === 0 || 2 * halted.length < seated.length) return
+  for (const host of hosts) host.kill()
+  for (const { disk, folder } of hosts)
+    if (disk.list(folder)?.includes(LAST_ANSWERS_FILE)) disk.remove(`${folder}/${LAST_ANSWERS_FILE}`)
+  for (const host of hosts) host.start()
+}
