@@ -39,13 +39,6 @@ export class AgreedPast implements LawGuard {
    * number. They are not binding, so a binding digest of the same or a later decree overrules them.
    */
   private readonly owed = new Map<number, BindingDigest>()
-  /** The digest of this priest's own last answers before a kill. */
-  private readonly answered: BindingDigest | null
-  /**
-   * The decree of that digest, once the law has reproduced it. So the law was not edited, and a peer that has answered
-   * otherwise up to there was in dispute with it even before the kill. A majority settles that as usual.
-   */
-  private unchangedTo = 0
   private contradicted: BindingDigest | null = null
   /** Whether this process has helped to make a digest binding. A restarted peer's last answers cannot stop it then. */
   private hasBound = false
@@ -61,7 +54,6 @@ export class AgreedPast implements LawGuard {
     this.executor = executor
     this.agreed = agreed
     this.replayedTo = replayedTo
-    this.answered = answered
     this.rewind()
     if (answered !== null) this.owe(answered)
   }
@@ -179,8 +171,7 @@ export class AgreedPast implements LawGuard {
 
   private owe(digest: BindingDigest): void {
     const isPast = digest.number <= this.executor.number && this.base <= this.executor.number
-    const isSettled = digest.number <= Math.max(this.boundTo, this.unchangedTo)
-    if (isSettled || (isPast && this.digestAt(digest.number) === null)) return
+    if (digest.number <= this.boundTo || (isPast && this.digestAt(digest.number) === null)) return
     this.owed.set(digest.number, digest)
     this.checkOwed(digest.number)
   }
@@ -188,16 +179,8 @@ export class AgreedPast implements LawGuard {
   private checkOwed(number: number): void {
     const [owed, own] = [this.owed.get(number), this.owed.has(number) ? this.digestAt(number) : null]
     if (owed === undefined || own === null) return
-    const { answered } = this
-    if (answered?.number === number && own.decrees === answered.decrees && own.answers === answered.answers) {
-      this.unchangedTo = number
-      this.dropOwed(number)
-    } else if (own.decrees === owed.decrees && own.answers !== owed.answers) this.contradicted = owed
+    if (own.decrees === owed.decrees && own.answers !== owed.answers) this.contradicted = owed
     else this.owed.delete(number)
-  }
-
-  private dropOwed(upTo: number): void {
-    for (const number of this.owed.keys()) if (number <= upTo) this.owed.delete(number)
   }
 
   /**
@@ -244,7 +227,7 @@ export class AgreedPast implements LawGuard {
 
   private keepBinding(digest: BindingDigest): void {
     if (digest.number > this.boundTo) this.agreed = { ...this.agreed, digest }
-    this.dropOwed(digest.number)
+    for (const number of this.owed.keys()) if (number <= digest.number) this.owed.delete(number)
   }
 
   raiseBoundary(boundary: Boundary): void {

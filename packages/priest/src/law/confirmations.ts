@@ -13,7 +13,7 @@ export interface ConfirmationsOptions {
   readonly me: Birth
   readonly executor: Pick<LawExecutor, 'number'>
   readonly keeper: Pick<LawKeeper, 'verdict'>
-  readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt'>
+  readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt' | 'owesAnswers'>
   readonly core: Pick<LegislatorCore, 'roll'>
   readonly loop: Pick<PriestLoop, 'schedule'>
   readonly messenger: Pick<Messenger, 'forward' | 'isConnected'>
@@ -49,6 +49,7 @@ export class Confirmations {
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options
     if (!keeper.verdict.mayRead) return false
+    if (past.owesAnswers) return number <= past.boundTo
     const told = (birth: Birth) => (birth === me || (this.sameTo.get(birth) ?? 0) >= number ? 'same' : undefined)
     return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
   }

@@ -134,7 +134,7 @@ function caseOf(facts: LawFacts): Verdict['why'] {
   if (facts.isNotDeterministic) return 'not deterministic'
   if (facts.isRebuilding || !facts.isChecked) return 'rebuilding'
   if (facts.isDisputed) return 'disputed'
-  return facts.isUnproven || facts.mayHaveMigrated ? 'unconfirmed' : 'good'
+  return facts.isUnproven || facts.mayHaveMigrated || facts.owesAnswers ? 'unconfirmed' : 'good'
 }
 
 const CASES = {

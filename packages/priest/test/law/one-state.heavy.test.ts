@@ -142,19 +142,54 @@ describe('after a kill just behind an answer', () => {
     expect(await Promise.all(NAMES.map((name) => balanceAt(bank, name)))).toEqual([110, 110, 110])
   })
 
-  test.each(['alpha gamma beta', 'gamma alpha beta', 'alpha beta gamma'])(
-    'also if all are killed, and return in the order %s',
-    async (order) => {
-      const bank = await withWrongAnswerAtGamma()
-      for (const name of NAMES) bank.island.host(name).kill()
-      for (const name of order.split(' ')) {
-        bank.restart(Bank, [name])
-        await bank.island.pass(1_000)
-      }
-      await bank.island.pass(6_000)
-      expect(await Promise.all(NAMES.map((name) => balanceAt(bank, name)))).toEqual([110, 110, 110])
-    },
-  )
+  test('if its peers were killed with it, they halt until the operator gives its answers up', async () => {
+    const bank = await withWrongAnswerAtGamma()
+    const { island } = bank
+    for (const name of NAMES) island.host(name).kill()
+    for (const name of NAMES.toReversed()) {
+      bank.restart(Bank, [name])
+      await island.pass(1_000)
+    }
+    expect(halts(bank, NAMES)).toEqual([true, true, true])
+    for (const name of NAMES) island.host(name).kill()
+    for (const name of NAMES) island.host(name).disk.remove(`island/${name}/last-answers`)
+    bank.restart(Bank)
+    await island.pass(3_000)
+    expect(await balanceAt(bank, 'alpha')).toBe(110)
+  })
+
+  test('repeated restarts with an edit record and show no other answer', async () => {
+    const bank = await setUp()
+    const { island } = bank
+    const lag = (ms: number) => (from: string, to: string) => (NAMES.includes(from) && NAMES.includes(to) ? ms : 0)
+    const files = () => NAMES.map((name) => island.host(name).disk.read(`island/${name}/last-answers`, 0, 64).join())
+    await bank.bound()
+    // Only the president has applied the deposit at the kill.
+    island.delayMs = lag(5)
+    await bank.done(citizenOf(island, [island.president.name]).law<typeof Bank>().commands.deposit('ada', 10))
+    const before = files()
+    for (const ms of [5, 50, 50]) {
+      island.delayMs = lag(ms)
+      bank.restart(Edited)
+      await island.pass(4_000)
+    }
+    expect(files()).toEqual(before)
+    for (const name of NAMES) expect(await balanceAt(bank, name)).toBe('no answer')
+  })
+
+  test.each(NAMES)('%s shows no edited state while it has not replayed up to its last answers', async (name) => {
+    const bank = await setUp()
+    const { island } = bank
+    await bank.bound()
+    await bank.done(bank.commands.deposit('ada', 10))
+    await bank.done(bank.commands.deposit('ada', 5))
+    const { applied } = island.president.status
+    await bank.until(NAMES, (each) => island.host(each).status.applied >= applied)
+    for (const each of NAMES) island.host(each).kill()
+    bank.restart(Edited, [name])
+    await island.pass(1_000)
+    expect(await balanceAt(bank, name)).toBe('no answer')
+  })
 })
 
 test('a priest that has lost the snapshot of a pause does not replay earlier commands with the new law', async () => {
