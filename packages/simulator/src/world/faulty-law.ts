@@ -59,6 +59,10 @@ export class FaultyLaw {
     }
   }
 
+  get hasWrongState(): boolean {
+    return this.hasErred && this.callsAtEnd === null
+  }
+
   /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
   get hasEndedUnnoticed(): boolean {
     return this.callsAtEnd !== null && !this.isNoticed

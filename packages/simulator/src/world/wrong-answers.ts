@@ -5,8 +5,8 @@ import type { PriestHost, World } from './hosts.js'
 const OVERRULING_MS = 15_000
 
 /**
- * Acts as the operator after a priest was killed with a wrong state. Peers that have lost their own last answers cannot
- * tell that from an edit of the law, so they halt. If no majority is left to overrule the wrong answers, the operator
+ * Acts as the operator after a priest was killed with a wrong state. Peers that were killed with it cannot tell that
+ * from an edit of the law, so they halt. If no majority is left to overrule the wrong answers, the operator
  * gives those up, as the priests' message advises.
  */
 export async function giveUpWrongAnswers({ faultyLaw, scheduler, verdict }: World, hosts: readonly PriestHost[]) {
