@@ -49,7 +49,7 @@ export const ONE_STATE = [
   pastFault('late-pause'),
   {
     name: 'unproven-priest-answers',
-    edit: [`${LAW}/verdict.ts`, 'return facts.isUnproven || facts.mayHaveMigrated ?', 'return facts.mayHaveMigrated ?'],
+    edit: [`${LAW}/verdict.ts`, 'return facts.isUnproven || ', 'return '],
     test: [CHANGED_LAW, 'confirms no call with the old law as president'],
   },
   pastFault('restarted-witness'),
@@ -61,7 +61,7 @@ export const ONE_STATE = [
   },
   {
     name: 'unconfirmed-migration',
-    edit: [`${LAW}/verdict.ts`, 'return facts.isUnproven || facts.mayHaveMigrated ?', 'return facts.isUnproven ?'],
+    edit: [`${LAW}/verdict.ts`, 'facts.mayHaveMigrated || facts.owesAnswers ?', 'facts.owesAnswers ?'],
     test: ['packages/priest/test/law/revisions.heavy.test.ts', 'whose migrate is not deterministic'],
   },
   {
