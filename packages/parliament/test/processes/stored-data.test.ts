@@ -92,10 +92,10 @@ for (const { release } of WITH_DATA.filter(({ level }) => level >= ACCOUNTS_LEVE
     const secretFile = join(folder, 'accounts.secret')
     access.secret = readFileSync(secretFile, 'utf8')
     if (stored === 'accounts') renameSync(join(folder, stored), island.dir)
-    else
-      expect(await run('restore', join(folder, stored), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
-        code: 0,
-      })
+    else {
+      const flags = ['--dir', island.dir, '--priests', 'alpha', '--keep-secrets']
+      expect(await run('restore', join(folder, stored), ...flags)).toMatchObject({ code: 0 })
+    }
     await expectWhole(stored, '--secret-file', secretFile)
     const { accounts, removed }: StoredAccounts = expected(stored)
     const listed = (await island.citizen().accounts.list()).accounts
