@@ -200,11 +200,16 @@ function openLater(path: string, done: (refused: Failure | null, fd: number) => 
 
 const NO_BYTES = new Uint8Array(0)
 
+/** Two changes of a folder within this time can leave it the same `ctime` on some file systems. */
+const COARSEST_TIME_MS = 2_000
+
+const isSameFile = (one: fs.Stats, other: fs.Stats): boolean => one.ino === other.ino && one.dev === other.dev
+
 class NodeFile implements DiskFile {
   private readonly fd: number
   private readonly disk: Disk
-  /** The last result of fstat, which saves {@link isAt} a system call. */
-  private known: fs.Stats | null = null
+  /** Where {@link isAt} has last found this file, and the state of that folder. */
+  private found: { readonly path: string; readonly folder: fs.Stats } | null = null
 
   constructor(fd: number, disk: Disk) {
     this.fd = fd
@@ -228,11 +233,20 @@ class NodeFile implements DiskFile {
     })
   }
 
+  /**
+   * Looks at the file only if its folder has changed. Once a file's times have been read, recent Linux kernels update
+   * them at its next write, which makes that write and its fsync a third slower.
+   */
   isAt(path: string): boolean {
     try {
-      const { dev, ino } = fs.statSync(this.disk.absolute(path))
-      if (this.known?.ino !== ino || this.known.dev !== dev) this.known = fs.fstatSync(this.fd)
-      return this.known.ino === ino && this.known.dev === dev
+      const [absolute, found] = [this.disk.absolute(path), this.found]
+      const folder = fs.statSync(dirname(absolute))
+      if (found?.path === path && isSameFile(found.folder, folder) && found.folder.ctimeMs === folder.ctimeMs)
+        return true
+      const isSettled = Date.now() - folder.ctimeMs > COARSEST_TIME_MS
+      const isThere = isSameFile(fs.statSync(absolute), fs.fstatSync(this.fd))
+      this.found = isThere && isSettled ? { path, folder } : null
+      return isThere
     } catch (error) {
       return errorCode(error) !== 'ENOENT' && errorCode(error) !== 'ENOTDIR'
     }

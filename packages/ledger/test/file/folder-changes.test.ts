@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import os from 'node:os'
+import { eventually } from '../../../../testing/eventually.js'
 import { type Ledger, NodeDisk, readLedger } from '../../src/index.js'
 import { digestOf, FOLDER, lawAt, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.js'
 
@@ -15,11 +16,15 @@ const outcomeOf = (ledger: Ledger, round: number): Promise<string | undefined> =
   })
 
 describe('on a real disk', () => {
+  const PAGE = 'ledger/00000001.page'
   let root = ''
   beforeEach(() => {
     root = fs.mkdtempSync(`${os.tmpdir()}/paxon-folder-`)
   })
-  afterEach(() => fs.rmSync(root, { recursive: true }))
+  afterEach(() => {
+    jest.restoreAllMocks()
+    fs.rmSync(root, { recursive: true })
+  })
 
   async function opened(): Promise<Ledger> {
     const result = await openOn(new NodeDisk(), `${root}/alpha`)
@@ -29,7 +34,7 @@ describe('on a real disk', () => {
   }
   const closed = (ledger: Ledger) => new Promise<void>((done) => ledger.close(done))
 
-  test.each<[string, (folder: string) => void]>([
+  const CHANGES: [string, (folder: string) => void][] = [
     ['deleted', (folder) => fs.rmSync(folder, { recursive: true })],
     ['moved', (folder) => fs.renameSync(folder, `${folder}.old`)],
     [
@@ -39,16 +44,44 @@ describe('on a real disk', () => {
         fs.cpSync(`${folder}.old`, folder, { recursive: true })
       },
     ],
-  ])('a ledger whose folder is %s reports no further sync', async (_, change) => {
+    ['emptied of its page', (folder) => fs.rmSync(`${folder}/${PAGE}`)],
+    [
+      'given a copy of its page',
+      (folder) => {
+        fs.copyFileSync(`${folder}/${PAGE}`, `${folder}/copy`)
+        fs.renameSync(`${folder}/copy`, `${folder}/${PAGE}`)
+      },
+    ],
+  ]
+
+  test.each(CHANGES)('a ledger whose folder is %s reports no further sync', async (_, change) => {
     const ledger = await opened()
     change(`${root}/alpha`)
     expect(await outcomeOf(ledger, 2)).toBe('ENOENT')
     await closed(ledger)
   })
 
+  test.each(CHANGES)(
+    'so does one whose folder is %s after a quiet time, in which the page is not looked at',
+    async (_, change) => {
+      const ledger = await opened()
+      const changedAt = () => fs.statSync(`${root}/alpha/ledger`).ctimeMs
+      // The next page is prepared meanwhile, and the file system's clock must tick.
+      await eventually('a quiet folder', () => Date.now() - changedAt() > 100 || null)
+      jest.spyOn(Date, 'now').mockReturnValue(changedAt() + 60_000)
+      expect(await outcomeOf(ledger, 2)).toBe('synced')
+      const stat = jest.spyOn(fs, 'statSync')
+      expect(await outcomeOf(ledger, 3)).toBe('synced')
+      expect(stat.mock.calls.map(([path]) => path)).toEqual([`${root}/alpha/ledger`])
+      change(`${root}/alpha`)
+      expect(await outcomeOf(ledger, 4)).toBe('ENOENT')
+      await closed(ledger)
+    },
+  )
+
   test('a start leaves the bytes under a hard link as they are', async () => {
     await closed(await opened())
-    const page = `${root}/alpha/ledger/00000001.page`
+    const page = `${root}/alpha/${PAGE}`
     fs.linkSync(page, `${root}/link`)
     const before = fs.readFileSync(page)
     await closed(await opened())
