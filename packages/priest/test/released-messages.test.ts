@@ -15,6 +15,7 @@ test('the question for a confirmation and its answer keep the bytes of feature l
     executor,
     keeper: { verdict: verdictOn(NO_TROUBLE) },
     past: {
+      owesAnswers: false,
       boundTo: 0,
       digestAt: (number) => ({ number, decrees: 'd'.repeat(16) as DigestText, answers: 'e'.repeat(16) as DigestText }),
     },

@@ -34,11 +34,16 @@ export class Shop {
     const { cluster } = this
     const { url } = await cluster.json('account', 'add', 'shop', '--write', 'shop/')
     for (const [name, release] of releases.entries()) {
-      const words = [join(__dirname, 'released-tally.js'), pathToFileURL(clientFileOf(release)).href, `${name}`, url]
+      const words = [
+        join(__dirname, 'released-tally.js'),
+        pathToFileURL(clientFileOf(release)).href,
+        `${name}`,
+        `${url}`,
+      ]
       this.tallies.push(cluster.launch([process.execPath, ...words]))
     }
     for (const tally of this.tallies) await tally.line('ready')
-    this.ordering = this.writeOrders((await cluster.json('token', '--for', 'shop')).token)
+    this.ordering = this.writeOrders(String((await cluster.json('token', '--for', 'shop')).token))
   }
 
   /** Waits until further orders have been acknowledged. */
@@ -83,7 +88,9 @@ export class Shop {
       if (this.state === 'hold') continue
       const key = `shop/orders/${n}`
       const url = `${cluster.urls[n % cluster.urls.length]?.replace('wss:', 'https:')}/v1/put`
-      const sent = request(url, { ...options, ...cluster.access.tls }).end(JSON.stringify({ key, value: `${n}` }))
+      const sent = request(url, { ...options, ca: `${cluster.access.tls?.ca}` }).end(
+        JSON.stringify({ key, value: `${n}` }),
+      )
       try {
         const [response] = await once(sent, 'response')
         const { version, error } = Object(await json(response))
