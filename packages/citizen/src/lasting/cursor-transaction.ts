@@ -247,7 +247,7 @@ export class CursorTransaction {
     return now
   }
 
-  /** KeyQueues an error that may be due to other code's gets into a conflict, after which the handler runs again. */
+  /** Turns an error that may be due to other code's gets into a conflict, after which the handler runs again. */
   #excused(error: unknown): unknown {
     if (!this.#plainReads?.excuses(error)) return error
     const message = `The transaction has no room to check the gets that were made while the function ran: ${error.message}`

@@ -243,7 +243,7 @@ export class OpenWatches {
   }
 
   /**
-   * KeyQueues one page of a full state into an event, plus a function that fetches the next page.
+   * Turns one page of a full state into an event, plus a function that fetches the next page.
    *
    * The next page is sized to arrive within `firstTimeoutMs` at the measured speed, so that it does not delay lease
    * renewals for longer. Its minimum size shrinks when several states are being read at once.

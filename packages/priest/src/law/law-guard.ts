@@ -23,7 +23,10 @@ export interface LawGuard {
    * help a majority to agree on any digest or snapshot.
    */
   readonly owesAnswers: boolean
-  /** Set if the law has failed to. It serves no client then, but goes on applying decrees, since a majority may overrule that priest. */
+  /**
+   * Set if the law has computed another answer than that priest gave. It serves no client then, but goes on applying
+   * decrees, since a majority may overrule that priest.
+   */
   readonly contradiction: Halt | null
   /**
    * The last decree up to which a majority has agreed on the law's answers. A peer that reports different answers for
