@@ -18,6 +18,9 @@ import { type AttemptLimits, retrying } from './retry-loop.js'
 
 type Limits = Omit<AttemptLimits, 'failFast'>
 
+/** A cursor of no parliament. None is shorter, so it fits where a full store or prefix refuses `.state`. */
+const SHORTEST_DUTY = cursorOf('0'.repeat(32), 0)
+
 /** Stores the duty to rebuild in the background, even after the call has ended, until the citizen is closed. */
 export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correction' | 'switch'): void {
   const [{ calls, search, end }, { name, deadlineMs }] = [parts, order]
@@ -30,7 +33,9 @@ export function storeDuty(parts: Parts, job: Job, order: Order, after: 'correcti
       if (value !== null && placeOf(progressIn(value)?.cursor)?.parliament !== parliament) return
       if (await hasSeenDuty(parts, order).catch(() => false)) return
     }
-    await put(calls, name, cursorOf(parliament, null), limits)
+    await put(calls, name, cursorOf(parliament, null), limits).catch((error: ParliamentError) =>
+      error.code === 'REFUSED_BY_LAW' ? put(calls, name, SHORTEST_DUTY, limits) : Promise.reject(error),
+    )
   }
   const storing = retrying(parts, { onError: order.listener }, () => end.admit(store))
   job.storing = Promise.all([job.storing, storing.catch((error) => job.giveUp(error))])

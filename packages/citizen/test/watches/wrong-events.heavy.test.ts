@@ -184,6 +184,28 @@ describe('a consumer that has committed a wrong change', () => {
     reader.close()
   })
 
+  test('stores the correction although its cursor has no room to grow', async () => {
+    const { island, done, writer, reader, law, follower, copies, consume } = await setUpConsumer()
+    const { lawKeeper } = memberOf(follower)
+    const stateDiffers = jest.spyOn(lawKeeper, 'stateDiffers').mockImplementation(() => {})
+    consume({}).catch(() => {})
+    await island.pass(500)
+    Reflect.get(law, 'entries').get('epoch').value = '50'
+    await done(writer.increment('epoch'))
+    await island.until(() => copies.length === 1)
+    await done(writer.limitPrefix('c', 1))
+    stateDiffers.mockRestore()
+    lawKeeper.stateDiffers('its snapshot differs')
+    await island.pass(5_000)
+    reader.close()
+    await done(writer.limitPrefix('c', null))
+    const rebuilt = jest.fn()
+    writer.consume('c', { prefix: 'epoch' }, () => {}, { onGap: rebuilt, onError() {} }).catch(() => {})
+    await island.pass(20_000)
+    expect(rebuilt.mock.calls).toMatchObject([[{ entries: [{ key: 'epoch', value: '11' }] }, {}]])
+    writer.close()
+  })
+
   test.each(['succeeds', 'fails'])('stores the correction during a slow batch, which then %s', async (ending) => {
     const { island, done, writer, reader, law, follower, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
     let isRunning = false
