@@ -1,5 +1,5 @@
 // Builds this clone, and writes VERSION-packages.tar.gz with its programs and VERSION-types.tar.gz with their
-// declarations. With --data it also writes VERSION-data.tar.gz with what they store:
+// declarations. With --data it instead writes VERSION-data.tar.gz with what they store:
 //   node chaos/released/record.js [--data] [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'
@@ -26,7 +26,7 @@ if (flags.clone === undefined)
 const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
 const { LATEST_LEVEL: level } = await load('law/dist/index.js')
 const { NodeDisk, readLedger } = await load('ledger/dist/index.js')
-const { Citizen, Priest, found, serve, writeCharter } = await load('parliament/dist/library.js')
+const { Citizen, Priest, found, httpDoor, serve, writeCharter } = await load('parliament/dist/library.js')
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const DAY_MS = 86_400_000
@@ -39,10 +39,8 @@ const folder = mkdtempSync(join(tmpdir(), 'record-'))
 const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
 
 try {
-  copyPrograms()
-  pack(packages, `${release}-packages.tar.gz`)
-  pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
   if (flags.data) await recordData()
+  else recordPrograms()
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }
@@ -63,10 +61,12 @@ function pack(from, name, ...without) {
   console.log(`chaos/released/${name}`)
 }
 
-function copyPrograms() {
+function recordPrograms() {
   const isProgram = /^(?!chamber\/dist\/site\/)\w+\/(?:(?:dist|bin)\/.*\.js|package\.json)$/
   for (const path of readdirSync(join(clone, 'packages'), { recursive: true }))
     if (isProgram.test(path)) cpSync(join(clone, 'packages', path), join(packages, path))
+  pack(packages, `${release}-packages.tar.gz`)
+  pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
 }
 
 /** Starts an island, which is founded if it is new, and ends it after `use`. */
@@ -110,10 +110,14 @@ async function writeKeys(citizen, part, keys) {
 /** Adds leases, locks, counters and limits. The tokens of locks are noted in `tokens`, and limits in `prefixes`. */
 async function writeAll(citizen, part, { keys, tokens, prefixes }) {
   await writeKeys(citizen, part, keys)
-  const { decree } = await citizen.transact({ then: [{ put: `${part}/transacted`, value: '3' }] })
+  const { decree } = await citizen.transact({
+    if: [{ key: `${part}/swapped`, below: 3 }],
+    then: [{ put: `${part}/transacted`, value: '3' }],
+  })
   keys[`${part}/transacted`] = { value: '3', version: decree }
   const lease = await citizen.lease({ ttlMs: DAY_MS })
-  keys[`${part}/leased`] = { value: '4', version: (await citizen.put(`${part}/leased`, '4', { lease })).version }
+  await citizen.put(`${part}/leased`, '', { lease })
+  keys[`${part}/leased`] = { value: '4', version: (await citizen.update(`${part}/leased`, () => '4')).version }
   for (const mode of ['exclusive', 'shared'])
     tokens[`${part}/${mode}`] = (await citizen.acquire(`${part}/${mode}`, { ttlMs: DAY_MS, value: 'ada', mode })).token
   keys[`${part}/due`] = { value: '5', version: (await citizen.put(`${part}/due`, '5', { ttlMs: DAY_MS })).version }
@@ -122,6 +126,14 @@ async function writeAll(citizen, part, { keys, tokens, prefixes }) {
   await citizen.limitPrefix(prefix, 1)
   await assert.rejects(citizen.put(`${prefix}key`, '6'), { code: 'REFUSED_BY_LAW' })
   prefixes.push({ prefix, limitBytes: 1 })
+}
+
+/** Counts over HTTP with an `Idempotency-Key`, and notes in `repeats` what the same request must answer later. */
+async function countOnce(key, { keys, repeats }) {
+  const request = { method: 'POST', headers: { 'Idempotency-Key': key }, body: JSON.stringify({ key }) }
+  const answer = await (await fetch(`http://127.0.0.1:${port + 1}/v1/increment`, request)).json()
+  keys[key] = { value: '1', version: answer.version }
+  repeats.push({ request, answer })
 }
 
 /** Repeats a write until every priest has a snapshot and has cut its ledger. */
@@ -140,14 +152,16 @@ async function untilRecorded(island, keys) {
 
 function storeKeys() {
   const island = `level-${level}`
-  return withIsland(island, {}, async (citizen, untilCut) => {
+  return withIsland(island, { http: httpDoor }, async (citizen, untilCut) => {
     const from = new Date()
-    const state = { keys: {}, tokens: {}, prefixes: [] }
+    const state = { keys: {}, tokens: {}, prefixes: [], repeats: [] }
     await writeAll(citizen, 'in-snapshot', state)
+    await countOnce('in-snapshot/once', state)
     await untilCut(() => citizen.put('churn', ''))
     await writeFile(join(data, `${island}.backup`), citizen.backup())
     const inBackup = structuredClone(state)
     await writeAll(citizen, 'in-ledger', state)
+    await countOnce('in-ledger/once', state)
     await untilRecorded(island, state.keys)
     return { [island]: { ...state, dates: datesSince(from) }, [`${island}.backup`]: inBackup }
   })
@@ -166,7 +180,7 @@ function storeAccounts() {
     await writeAccounts(secret, 'in-ledger', state)
     await untilRecorded('accounts', state.keys)
     const pages = join(data, 'accounts/alpha/ledger')
-    const isChained = (page) => page.isFile() && readFileSync(join(pages, page.name)).includes('transact3')
+    const isChained = (page) => page.isFile() && readFileSync(join(pages, page.name)).includes('"after"')
     assert(readdirSync(pages, { withFileTypes: true }).some(isChained), 'no update was chained')
     return { accounts: state, 'accounts.backup': inBackup }
   })

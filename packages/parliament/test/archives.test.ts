@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAST, THIS_BUILD } from '../../../testing/processes/releases.js'
 import { SINCE_BACKUPS } from './processes/released.js'
@@ -11,7 +11,8 @@ test('chaos/released has the archives that tests open, and no others, since each
   expect(archives.sort()).toEqual([...data, `${LAST.release}-packages`, `${LAST.release}-types`].sort())
 })
 
-test('data of each feature level up to that of the last release are kept', () => {
+test('data of each feature level up to that of the newest version are kept', () => {
+  const [, newest] = /^\| \d+\.\d+\.\d+ \| (\d+)/m.exec(readFileSync(join(THIS_BUILD, 'CHANGELOG.md'), 'utf8')) ?? []
   const levels = new Set(SINCE_BACKUPS.map(({ level }) => level))
-  expect([...levels]).toEqual(Array.from({ length: LAST.level - 2 }, (_, at) => at + 3))
+  expect([...levels]).toEqual(Array.from({ length: Number(newest) - 2 }, (_, at) => at + 3))
 })

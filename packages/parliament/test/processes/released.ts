@@ -21,6 +21,7 @@ export const WITH_DATA: readonly Release[] = [
   { release: '0.9.0', level: 9 },
   { release: '0.10.0', level: 9 },
   { release: '0.11.0', level: 9 },
+  { release: '0.15.0', level: 10 },
 ]
 export const SINCE_BACKUPS: readonly Release[] = [
   { release: '1718b970', level: 3 },

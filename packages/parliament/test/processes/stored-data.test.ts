@@ -15,6 +15,8 @@ interface Stored {
   /** Of the locks that are held. */
   readonly tokens: Readonly<Record<string, number>>
   readonly prefixes?: readonly { readonly prefix: string; readonly limitBytes: number }[]
+  /** Increments over HTTP that had an `Idempotency-Key`. */
+  readonly repeats?: readonly { readonly request: RequestInit; readonly answer: object }[]
 }
 
 const STORED = resolve(__dirname, '../../../../chaos/released')
@@ -34,10 +36,12 @@ const expected = (name: string) => JSON.parse(readFileSync(join(folder, 'expecte
 
 /** Starts the island. Each priest must have all that was stored, and versions must go on rising. */
 async function expectWhole(name: string, ...flags: string[]): Promise<void> {
-  const { keys, tokens, prefixes = [] }: Stored = expected(name)
+  const { keys, tokens, prefixes = [], repeats = [] }: Stored = expected(name)
   const { priests } = await island.start(...flags)
-  for (const { name: priest } of priests) {
+  for (const { name: priest, url } of priests) {
     await island.becomes(priest, 'has the latest level', ({ level }) => level === LATEST_LEVEL)
+    for (const { request, answer } of repeats)
+      expect(await (await fetch(`${url.replace('ws', 'http')}/v1/increment`, request)).json()).toEqual(answer)
     const citizen = island.citizen(priest)
     try {
       const { version } = await citizen.put('written', priest)
