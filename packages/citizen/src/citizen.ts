@@ -439,8 +439,8 @@ export class Citizen implements Record<StepName, unknown> {
    * @param handle receives the pending changes, oldest first. It reads and writes as in {@link atomically}, and its
    * writes commit together with the cursor. It runs again after a lost lock, an abort, an error or a conflict.
    * @throws ParliamentError `STATE_GONE` if changes were lost and there is no `onGap`; `BAD_REQUEST` or `TOO_LARGE` if
-   * a single change needs more than 125 reads and writes, does not fit in one decree, or takes over twice `deadlineMs`
-   * three times in a row; others as {@link lead}.
+   * a single change needs more than 2,045 reads and writes (125 at feature level 9), does not fit in one decree, or
+   * takes over twice `deadlineMs` three times in a row; others as {@link lead}.
    *
    * It also rejects with what `onGap` throws, or what `handle` throws for a single change, except for a transient
    * `ParliamentError`. With `retryMs` that change is retried first. The cursor stays before the failed change, and
@@ -498,8 +498,9 @@ export class Citizen implements Record<StepName, unknown> {
 
   /**
    * Yields the holder of a lock, such as an elected leader: first the current one, and then each new one. It yields
-   * null while there is none. During an outage the last holder reported may be stale, but if this citizen loses its own
-   * lock, it yields null even then. To join the election, call {@link lead}.
+   * null while there is none. It can skip a holder that came and went during an interruption. During an outage the last
+   * holder reported may be stale, but if this citizen loses its own lock, it yields null even then. To join the
+   * election, call {@link lead}.
    * @param options `signal` ends the loop without an error
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')

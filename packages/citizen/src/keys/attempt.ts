@@ -9,7 +9,7 @@ import { checkWriteOptions, optionsMeant } from './write-options.js'
 
 type PutStep = Extract<TransactStep, { readonly put: string }>
 
-/** Options of `put` in `atomically`: `lease`, `ttlMs` or `keepTtl`. Without them the key is permanent. */
+/** Options of `put` in `atomically`: `lease`, `ttlMs`, `keepLease` or `keepTtl`. Without them the key is permanent. */
 export type TxPutOptions = Omit<PutStep, 'put' | 'value'>
 
 /** The transaction passed to the function of `atomically`. It cannot be used after that function has ended. */

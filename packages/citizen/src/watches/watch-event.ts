@@ -13,7 +13,7 @@ export type WatchEvent<Value = string, Change = KeyChange> =
       readonly first: boolean
       /** True if more events of this state follow. */
       readonly more: boolean
-      /** Set if no majority confirmed this initial state in time, so it may be stale. The changes since then follow. */
+      /** Set if no majority confirmed this initial state within 3 s, so it may be stale. The later changes follow. */
       readonly unconfirmed?: true
     }
   /** All changes that one decree made. The `value` of a deleted key is null. */
