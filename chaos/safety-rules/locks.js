@@ -105,4 +105,9 @@ export const LOCKS = [
     edit: ['packages/citizen/src/keys/write-options.ts', "if (!takesTtl && row.ttlMs !== 'drops') refuse('ttlMs')", ''],
     test: ['packages/citizen/test/keys/write-options.test.ts', 'a time to live beside a lease is refused'],
   },
+  {
+    name: 'equal-key-expires',
+    edit: ['packages/citizen/src/plans/sync-plan.ts', "areMarked && !('lifetime' in entry) && ", ''],
+    test: ['packages/parliament/test/citizens/plans.heavy.test.ts', 'finds the keys that expire'],
+  },
 ]

@@ -1,4 +1,6 @@
+import { LISTED_LIFETIMES_LEVEL } from '@paxon/law'
 import type { Citizen } from '../citizen.js'
+import { LIFETIMES } from '../internal-options.js'
 import {
   isExpiring,
   levelOf,
@@ -9,12 +11,6 @@ import {
   readEach,
   type SeenKey,
 } from './plan.js'
-
-/**
- * Keys that already have the target value are normally read one by one, to report their leases and TTLs. With more such
- * keys than this, that is skipped, since it takes several times as long as listing them.
- */
-export const EQUAL_KEYS_READ_MAX = 10_000
 
 interface SyncOptions extends PlanOptions {
   /** The keys whose entries were taken out of the input because they expire. They are not deleted. */
@@ -39,24 +35,29 @@ export async function planSync(
     if (kind !== null) leftOut.set(key, kind)
   }
   const wanted = leftOut.size === 0 ? input : new Map([...input].filter(([key]) => !leftOut.has(key)))
-  const differing = new Map<string, number>()
+  // An equal key that will expire must not count as unchanged. The level is asked first, since a list that began below
+  // it marks no such key, and then each key has to be read.
+  const areMarked = (await levelOf(citizen, { signal })) >= LISTED_LIFETIMES_LEVEL
+  const options = { signal, [LIFETIMES]: true }
+  /** The keys to read one by one, with the lengths of their values. */
+  const toRead = new Map<string, number>()
   const unchanged: SeenKey[] = []
   for (let after: string | null | undefined; after !== null; ) {
-    const { entries, next } = await citizen.page({ prefix }, { after, signal })
-    for (const { key, value, version } of entries)
-      if (value === wanted.get(key)) unchanged.push({ key, version })
-      else if (!leftOut.has(key)) differing.set(key, value.length)
+    const { entries, next } = await citizen.page({ prefix }, { ...options, after })
+    for (const entry of entries) {
+      const { key, value, version } = entry
+      if (areMarked && !('lifetime' in entry) && value === wanted.get(key)) unchanged.push({ key, version })
+      else if (!leftOut.has(key)) toRead.set(key, value.length)
+    }
     after = next
   }
   const changes: PlannedChange[] = []
   if (unchanged.length < wanted.size) {
     const equal = new Set(unchanged.map(({ key }) => key))
     for (const [key, after] of wanted)
-      if (!equal.has(key) && !differing.has(key)) changes.push({ key, version: null, before: null, after })
+      if (!equal.has(key) && !toRead.has(key)) changes.push({ key, version: null, before: null, after })
   }
-  const equalToRead = unchanged.length <= EQUAL_KEYS_READ_MAX ? unchanged.splice(0) : []
-  const lengths = [...differing, ...equalToRead.map(({ key }) => [key, wanted.get(key)?.length ?? 0] as const)]
-  for await (const [key, got] of readEach(citizen, lengths, { signal })) {
+  for await (const [key, got] of readEach(citizen, toRead, { signal })) {
     const [{ value: before, version }, after] = [got, wanted.get(key) ?? null]
     const why = isExpiring(got) ? 'expiring' : progressKind(key, before)
     if (why !== null) leftOut.set(key, why)

@@ -304,6 +304,21 @@ test.each([
   expect([decrees, undone.decrees].map((span) => span && span.to - span.from + 1)).toEqual([count, count])
 })
 
+test.each([10, 9])('at level %d, a sync finds the keys that expire among many equal ones', async (holdLevel) => {
+  const island = new Island('alpha')
+  new TestGod(island, island.names, null, 16)
+  void island.host('alpha').start({ holdLevel })
+  const own = citizenOf(island, ['alpha'])
+  const input = new Map(Array.from({ length: 10_100 }, (_, n) => [`t/${n}`, 'same']))
+  await settled(island, own.putAll(input))
+  const lease = await settled(island, own.lease({ ttlMs: 600_000 }))
+  await settled(island, own.put('t/0', 'same', { lease }))
+  await settled(island, own.put('t/9999', 'same', { ttlMs: 600_000 }))
+  const { changes, unchanged, leftOut } = await settled(island, planSync(own, 't/', input))
+  expect(leftOut).toEqual(['t/0', 't/9999'].map((key) => ({ key, why: 'expiring' })))
+  expect([changes.length, unchanged.length]).toEqual([0, input.size - 2])
+})
+
 /** A service writes records, and a faulty worker spoils each one soon after. Every third record has a TTL. */
 async function planForSpoiled(records: number, snapshotDecrees: number) {
   const island = new Island('alpha')
