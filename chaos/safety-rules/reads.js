@@ -78,4 +78,9 @@ export const READS = [
     edit: ['packages/citizen/src/json/typed-entries.ts', 'this.#hasListener ? this.#read', 'true ? this.#read'],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a list and a page'],
   },
+  {
+    name: 'wait-skips-invalid',
+    edit: ['packages/citizen/src/json/json-keys.ts', 'options, checkComplete)', 'options)'],
+    test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a waitFor whose condition holds'],
+  },
 ]

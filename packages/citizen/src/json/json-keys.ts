@@ -56,8 +56,8 @@ import { TypedUpdate } from './typed-update.js'
 /** Options of `json`. */
 export interface JsonOptions {
   /**
-   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list or
-   * page throws, and a watch or mirror warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
+   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list, a
+   * page or `waitFor` throws, and a watch or mirror warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
    */
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
@@ -291,14 +291,23 @@ export class JsonKeys<Input, Output = Input> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
   }
 
-  /** {@link Citizen.waitFor} with a {@link mirror} of these keys. `{ prefix: '' }` means all of them. */
+  /**
+   * {@link Citizen.waitFor} with a {@link mirror} of these keys. `{ prefix: '' }` means all of them.
+   * @throws InvalidValue if the condition holds while one of the values is invalid, unless there is `onInvalid`
+   */
   waitFor(
     what: Watched,
     condition: (keys: ReadonlyMap<string, Output>) => boolean,
     options?: WaitForOptions,
   ): Promise<Mirror<Output>> {
-    const open = (limits: CallOptions) => this.mirror(what, limits)
-    return yielding(this.#parts.clock, waitFor(open, condition, options))
+    const { watches, clock } = this.#parts
+    const hidden = new Map<string, InvalidValue>()
+    const open = (limits: CallOptions) => watches.mirror(this.#topic(what), limits, this.#reader.forMirror(hidden))
+    // The mirror lacks an invalid value or shows an older one, so the condition may be false of the stored keys.
+    const checkComplete = () => {
+      for (const error of hidden.values()) throw error
+    }
+    return yielding(clock, waitFor(open, condition, options, checkComplete))
   }
 
   get #lists(): ListReader {

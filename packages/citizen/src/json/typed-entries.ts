@@ -63,31 +63,45 @@ export class TypedReader<Value> {
    * Returns an event decoder for one mirror. It remembers each key's last valid value, and substitutes it for an
    * invalid one, even when the full state is resent. If a key's JSON is unchanged, it returns the same object, so the
    * mirror reports no change.
+   * @param hidden kept up to date with the keys whose stored value is invalid, unless there is `onInvalid`
    */
-  forMirror(): (event: WatchEvent) => Promise<JsonEvent<Value>> {
+  forMirror(hidden?: Map<string, InvalidValue>): (event: WatchEvent) => Promise<JsonEvent<Value>> {
     const good = new Map<string, Decoded<Value>>()
     /** While a full state is arriving: the known keys that it has not included yet. */
     let missing = new Set<string>()
     const read = async (key: string, text: string) => {
       const last = good.get(key)
-      const decoded = last?.text === text ? last : ((await this.#read(key, text)) ?? last)
+      hidden?.delete(key)
+      const decoded = last?.text === text ? last : ((await this.#read(key, text, hidden)) ?? last)
       if (decoded !== undefined) good.set(key, decoded)
       missing.delete(key)
       return decoded ?? null
     }
     return async (event) => {
-      if (event.kind === 'state' && event.first) missing = new Set(good.keys())
+      if (event.kind === 'state' && event.first) {
+        missing = new Set(good.keys())
+        hidden?.clear()
+      }
       const typed = await this.event(event, read)
       if (event.kind === 'state' && !event.more) for (const key of missing) good.delete(key)
-      if (event.kind === 'change') for (const { key, value } of event.changes) if (value === null) good.delete(key)
+      for (const { key, value } of event.kind === 'change' ? event.changes : []) {
+        if (value !== null) continue
+        good.delete(key)
+        hidden?.delete(key)
+      }
       return typed
     }
   }
 
-  readonly #read = async (key: string, text: string): Promise<Decoded<Value> | null> => {
+  readonly #read = async (
+    key: string,
+    text: string,
+    hidden?: Map<string, InvalidValue>,
+  ): Promise<Decoded<Value> | null> => {
     try {
       return await this.#codec.decode(key, text)
     } catch (error) {
+      if (!this.#hasListener) hidden?.set(key, error as InvalidValue)
       new Promise((resolve) => resolve(this.#onInvalid(error as InvalidValue))).catch((thrown) =>
         this.#warn(`${(error as InvalidValue).message} The listener onInvalid then threw: ${thrown}`),
       )

@@ -24,12 +24,14 @@ const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
  * Opens a new mirror, and waits until its keys satisfy `condition`. Reusing a mirror of the program's would not do: a
  * condition that throws would end it, and awaiting its `done` here would hide its failure from the program.
  *
+ * @param checkComplete called once the condition holds; throws if the mirror does not show all that is stored
  * @returns the new mirror, closed in the state that satisfies the condition
  */
 export async function waitFor<Value>(
   open: (options: CallOptions) => Mirror<Value>,
   condition: (keys: ReadonlyMap<string, Value>) => boolean,
   options?: WaitForOptions,
+  checkComplete = () => {},
 ): Promise<Mirror<Value>> {
   checkFunction('condition', condition)
   const limit = LIMITS.find((name) => Object(options)[name] !== undefined)
@@ -47,8 +49,10 @@ export async function waitFor<Value>(
       Promise.resolve(verdict).catch(() => {})
       throw badRequest('condition has returned a promise: it must return true or false at once, so leave out async.')
     }
-    holds = Boolean(verdict)
-    if (holds) mirror.close()
+    if (!verdict) return
+    checkComplete()
+    holds = true
+    mirror.close()
   })
   // Ignore a rejection of `ready`: `done` rejects with the same error.
   mirror.ready.catch(() => {})

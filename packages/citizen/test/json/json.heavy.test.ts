@@ -189,6 +189,41 @@ describe('a stored value that does not fit', () => {
   )
 
   test(
+    'fails a waitFor whose condition holds without it, unless there is onInvalid',
+    onIsland(async (citizen) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      const isEmpty = (keys: ReadonlyMap<string, unknown>) => keys.size === 0
+      await citizen.put('flags/a', '{"on":1}')
+      const strict = citizen.json('flags/', Flag).waitFor({ prefix: '' }, isEmpty)
+      await expect(strict).rejects.toMatchObject(invalid('flags/a', 'on'))
+      const lenient = citizen.json('flags/', Flag, { onInvalid: () => {} })
+      expect((await lenient.waitFor({ prefix: '' }, isEmpty)).size).toBe(0)
+      warnings.mockRestore()
+    }),
+  )
+
+  test.each([
+    ['stays', '{"on":2}', invalid('flags/a', 'on')],
+    ['is put back', '{"on":true}', { size: 2 }],
+    ['is corrected', '{"on":false}', { size: 2 }],
+    ['is deleted', null, { size: 1 }],
+  ])('counts in waitFor only when the condition holds: it %s', (_, value, result) =>
+    onIsland(async (citizen, island) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      const flags = citizen.json('flags/', Flag)
+      await flags.put('a', { on: true })
+      const condition = jest.fn((keys: ReadonlyMap<string, unknown>) => keys.has('b'))
+      const waiting = flags.waitFor({ prefix: '' }, condition).catch((error: unknown) => error)
+      while (condition.mock.calls.length === 0) await sleep(island, 10)
+      await citizen.put('flags/a', '{"on":1}')
+      await citizen.update('flags/a', () => value)
+      await flags.put('b', { on: true })
+      expect(await waiting).toMatchObject(result)
+      warnings.mockRestore()
+    })(),
+  )
+
+  test(
     'rejects a get, and is reported and left out by a list and a watch',
     onIsland(async (citizen) => {
       const reported: InvalidValue[] = []
