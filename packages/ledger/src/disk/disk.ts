@@ -25,7 +25,7 @@ export interface Disk {
   read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array
   size(path: string): number
   /** Whether the file has further names (hard links), under which a write to it would show too. @throws ENOENT */
-  isShared?(path: string): boolean
+  isShared?: ((path: string) => boolean) | undefined
   /**
    * Creates a file and opens it for writing. An existing file is unlinked first, not truncated. A write of an earlier,
    * abandoned ledger may still be in flight, and must not land in the new file.
