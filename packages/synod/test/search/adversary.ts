@@ -39,6 +39,8 @@ export class Adversary {
   /** The probabilities of changing what is held: in any step, and at a turning point. */
   private readonly changeShare: number
   private readonly strikeShare: number
+  /** The probability of a request at a turning point. */
+  private readonly askShare: number
   /** The probability of a disturbance although work is waiting. */
   private readonly hurryShare: number
   /** The probability of serving the same channel again. */
@@ -49,6 +51,11 @@ export class Adversary {
   private readonly lostShare: number
   /** The probability that a single message is lost, which leaves a gap between its neighbours. */
   private readonly gapShare: number
+  /**
+   * These channels are served only when no other has work, also in a lull. Unlike a held one, such a channel stops no
+   * procedure, but lags as far as it can at each stage.
+   */
+  private readonly sluggish: ReadonlySet<Channel>
   /** Messages of these types stay on their links, and others overtake them. */
   private lateTypes: readonly LetterType[] = []
   /** How many more steps the lull lasts, unless a strike ends it. */
@@ -70,6 +77,8 @@ export class Adversary {
     this.lostShare = chance.pick([0, 0.3, 0.7])
     this.gapShare = chance.happens(0.3) ? chance.logBetween(0.05, 0.4) : 0
     const mayChangeRoll = run.setup.spares > 0 || run.setup.hasLedgerFaults
+    this.sluggish = new Set(this.channels.filter(this.drawSluggish()))
+    this.askShare = chance.happens(run.setup.spares > 0 ? 0.9 : 0.2) ? chance.logBetween(0.2, 0.8) : 0
     this.changes = [
       { weight: 1, make: () => this.hold(chance.pick(this.channels), chance.happens(this.heldShare)) },
       { weight: chance.logBetween(0.2, 3), make: (priest) => this.holdAround(priest, chance.happens(0.6) ? 1 : 0) },
@@ -93,6 +102,19 @@ export class Adversary {
     for (const kind of ['sync', 'apply', 'tick'] as const) add(kind)
   }
 
+  /** Picks all laws, all disks, the links to one priest, any few channels, or none. */
+  private drawSluggish(): (channel: Channel) => boolean {
+    const { chance, run } = this
+    if (run.setup.hasSlowLaws && chance.happens(run.setup.spares > 0 ? 0.8 : 0.2)) return ({ kind }) => kind === 'apply'
+    if (chance.happens(0.85)) return () => false
+    const far = chance.pick(run.world.priests)
+    return chance.pick<(channel: Channel) => boolean>([
+      ({ kind }) => kind === 'sync',
+      ({ kind, priest }) => kind === 'deliver' && priest === far,
+      () => chance.happens(0.3),
+    ])
+  }
+
   play(steps: number): void {
     const { run, chance } = this
     const { world } = run
@@ -114,6 +136,7 @@ export class Adversary {
   private strike(priest: Priest): void {
     this.run.world.stirred = null
     this.target = priest
+    this.disturbances.probe(priest, this.askShare)
     if (this.chance.happens(this.strikeShare)) this.change(priest)
   }
 
@@ -121,7 +144,8 @@ export class Adversary {
   private next(): Channel | null {
     if (this.lullSteps === 0 && this.chance.happens(this.hurryShare)) return null
     const ready = this.channels.filter(this.isReady)
-    return ready.length === 0 ? null : this.chance.pick(ready)
+    const brisk = ready.filter((channel) => !this.sluggish.has(channel))
+    return ready.length === 0 ? null : this.chance.pick(brisk.length > 0 ? brisk : ready)
   }
 
   private readonly isReady = ({ kind, priest, letters, isHeld }: Channel): boolean => {

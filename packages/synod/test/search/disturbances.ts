@@ -109,9 +109,9 @@ export class Disturbances {
    * A priest may be wrong for a single step, so some runs ask it for reads and writes all the time: a president for each
    * kind, and a follower for a read that it forwards with its vouch.
    */
-  probe({ role, index }: Priest): void {
+  probe({ role, index }: Priest, share = this.probeShare): void {
     const { run, chance } = this
-    if (!chance.happens(this.probeShare)) return
+    if (!chance.happens(share)) return
     if (role !== 'president') {
       if (chance.happens(0.3)) run.act(role === 'candidate' ? 'inquire' : 'forward', index)
     } else if (chance.happens(0.6)) run.act('inquire', index, index, chance.below(3))

@@ -53,6 +53,8 @@ export class Guarantees {
   private readonly fates = new Map<Decree, number | 'refused' | null>()
   /** For each core: the serial number of the newest promise, vote, vouch or heartbeat answer from each ledger. */
   private readonly newest = new Map<LegislatorCore, Map<Birth, number>>()
+  /** The numbers of the decrees that have answered a petition. */
+  private readonly claimed = new Set<number>()
   private passedTo = 0
   lastTag = 0
   /** The number as which each answered petition has passed, and the number as of which each inquiry is answered. */
@@ -174,6 +176,8 @@ export class Guarantees {
         fail(
           `WRONG ANSWER: ${core.me.name} answers ${decreeText(petition.decree)} with the outcome of decree ${number}, which is ${decreeText(decree)}`,
         )
+      if (this.claimed.has(number)) fail(`SHARED ANSWER: decree ${number} answers request ${tag}, and another one`)
+      this.claimed.add(number)
       if (number <= petition.passedTo)
         fail(
           `EARLY ANSWER: ${core.me.name} answers request ${tag} with decree ${number}, which had passed before it came`,

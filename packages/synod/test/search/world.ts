@@ -316,13 +316,14 @@ export class World implements Surroundings {
 }
 
 /**
- * Whether a ballot has begun, won, ended or been refused, a president has proposed a decree of its own, or a law has
- * changed the roll.
+ * Whether a ballot has begun, won, ended or been refused, a president has proposed a decree of its own, a law has
+ * changed the roll, or the last decree of a roll has passed.
  */
-const isTurningPoint = ({ role }: Priest, event: Event, { notices, writes }: Effects): boolean =>
+const isTurningPoint = ({ role, law }: Priest, event: Event, { notices, writes, passed }: Effects): boolean =>
   notices.some((notice) => 'ballot' in notice) ||
   (role === 'president' && event.type !== 'Petition' && writes.some(({ type }) => type === 'Voted')) ||
-  (event.type === 'Applied' && event.rolls.length > 0)
+  (event.type === 'Applied' && event.rolls.length > 0) ||
+  passed.some(({ number }) => number + 1 === law.rolls.at(-1)?.from)
 
 const isOfType = ({ message }: Letter, type: LetterType | undefined) => type === undefined || message.type === type
 
