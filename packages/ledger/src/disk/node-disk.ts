@@ -200,16 +200,21 @@ function openLater(path: string, done: (refused: Failure | null, fd: number) => 
 
 const NO_BYTES = new Uint8Array(0)
 
-/** Two changes of a folder within this time can leave it the same `ctime` on some file systems. */
-const COARSEST_TIME_MS = 2_000
+/**
+ * Two changes of a folder within this time can leave it the same `ctime`: some file systems count in steps of 2 s, on a
+ * clock that lags by a tick of the kernel.
+ */
+const COARSEST_TIME_MS = 2_100
+/** After this time a file is looked at again anyway, since some file systems never change the times of a folder. */
+const TRUSTED_MS = 1_000
 
 const isSameFile = (one: fs.Stats, other: fs.Stats): boolean => one.ino === other.ino && one.dev === other.dev
 
 class NodeFile implements DiskFile {
   private readonly fd: number
   private readonly disk: Disk
-  /** Where {@link isAt} has last found this file, and the state of that folder. */
-  private found: { readonly path: string; readonly folder: fs.Stats } | null = null
+  /** Where {@link isAt} has last found this file and when, and since when it has seen that state of the folder. */
+  private found: { path: string; at: number; folder: fs.Stats; since: number } | null = null
 
   constructor(fd: number, disk: Disk) {
     this.fd = fd
@@ -234,18 +239,20 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Looks at the file only if its folder has changed. Once a file's times have been read, recent Linux kernels update
-   * them at its next write, which makes that write and its fsync a third slower.
+   * Rarely looks at the file while its folder is unchanged. Once a file's times have been read, recent Linux kernels
+   * update them at its next write, which makes that write and its fsync a third slower.
+   *
+   * The folder's `ctime` is compared only with itself, since a file server has a clock of its own.
    */
   isAt(path: string): boolean {
     try {
       const [absolute, found] = [this.disk.absolute(path), this.found]
       const folder = fs.statSync(dirname(absolute))
-      if (found?.path === path && isSameFile(found.folder, folder) && found.folder.ctimeMs === folder.ctimeMs)
-        return true
-      const isSettled = Date.now() - folder.ctimeMs > COARSEST_TIME_MS
+      const now = performance.now()
+      const isSame = found?.path === path && isSameFile(found.folder, folder) && found.folder.ctimeMs === folder.ctimeMs
+      if (isSame && found.at - found.since > COARSEST_TIME_MS && now - found.at < TRUSTED_MS) return true
       const isThere = isSameFile(fs.statSync(absolute), fs.fstatSync(this.fd))
-      this.found = isThere && isSettled ? { path, folder } : null
+      this.found = isThere ? { path, at: now, folder, since: isSame ? found.since : now } : null
       return isThere
     } catch (error) {
       return errorCode(error) !== 'ENOENT' && errorCode(error) !== 'ENOTDIR'

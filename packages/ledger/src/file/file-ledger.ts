@@ -17,6 +17,7 @@ import {
   type NewPage,
   type OpenPage,
   type Owner,
+  PageGoneError,
   PagePreallocator,
   removePreallocatedFile,
   sealOf,
@@ -565,14 +566,6 @@ class PageFile {
 }
 
 /** The current page has lost its name. Its folder may belong to another ledger by now, so nothing there is touched. */
-class PageGoneError extends Error {
-  readonly code = 'ENOENT'
-
-  constructor(path: string) {
-    super(`${path} was deleted, moved or replaced while the priest ran`)
-  }
-}
-
 /** @param cause the disk's error, or null if the read succeeded but the bytes are damaged */
 function unreadableDecree(path: string, number: number, cause: Error | null): ParliamentError {
   const why = cause?.message ?? 'its bytes are damaged there'

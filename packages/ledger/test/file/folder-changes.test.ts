@@ -16,6 +16,7 @@ const outcomeOf = (ledger: Ledger, round: number): Promise<string | undefined> =
   })
 
 describe('on a real disk', () => {
+  const { statSync } = fs
   const PAGE = 'ledger/00000001.page'
   let root = ''
   beforeEach(() => {
@@ -33,6 +34,23 @@ describe('on a real disk', () => {
     return result.ledger
   }
   const closed = (ledger: Ledger) => new Promise<void>((done) => ledger.close(done))
+
+  /** Writes once at each of these times, in ms from now. The clock then stands still. */
+  async function writeAt(ledger: Ledger, ...times: number[]): Promise<void> {
+    const start = performance.now()
+    for (const ms of times) {
+      jest.spyOn(performance, 'now').mockReturnValue(start + ms)
+      expect(await outcomeOf(ledger, 2)).toBe('synced')
+    }
+  }
+
+  /** Lets all folders report one `ctime`, whatever happens in them. */
+  function freezeFolderTimes(ctimeMs: number): void {
+    jest.spyOn(fs, 'statSync').mockImplementation((path, options) => {
+      const stats = statSync(path, options)
+      return stats?.isDirectory() ? Object.assign(stats, { ctimeMs }) : stats
+    })
+  }
 
   const CHANGES: [string, (folder: string) => void][] = [
     ['deleted', (folder) => fs.rmSync(folder, { recursive: true })],
@@ -68,8 +86,7 @@ describe('on a real disk', () => {
       const changedAt = () => fs.statSync(`${root}/alpha/ledger`).ctimeMs
       // The next page is prepared meanwhile, and the file system's clock must tick.
       await eventually('a quiet folder', () => Date.now() - changedAt() > 100 || null)
-      jest.spyOn(Date, 'now').mockReturnValue(changedAt() + 60_000)
-      expect(await outcomeOf(ledger, 2)).toBe('synced')
+      await writeAt(ledger, 0, 60_000)
       const stat = jest.spyOn(fs, 'statSync')
       expect(await outcomeOf(ledger, 3)).toBe('synced')
       expect(stat.mock.calls.map(([path]) => path)).toEqual([`${root}/alpha/ledger`])
@@ -78,6 +95,51 @@ describe('on a real disk', () => {
       await closed(ledger)
     },
   )
+
+  test.each([
+    ['within one step of a coarse clock', 0, [0, 1_500], 0],
+    ['within one step of a clock that is behind', 3_600_000, [0, 1_500], 0],
+    ['a second later, if folders keep their times for ever', 3_600_000, [0, 60_000], 1_000],
+  ])('the deletion of a page is noticed %s', async (_, behindMs, times, laterMs) => {
+    freezeFolderTimes(Date.now() - behindMs)
+    const ledger = await opened()
+    await writeAt(ledger, ...times)
+    fs.rmSync(`${root}/alpha/${PAGE}`)
+    jest.spyOn(performance, 'now').mockReturnValue(performance.now() + laterMs + 1)
+    expect(await outcomeOf(ledger, 3)).toBe('ENOENT')
+    await closed(ledger)
+  })
+
+  test('so is one just after another change, which has ended a quiet time', async () => {
+    freezeFolderTimes(0)
+    const ledger = await opened()
+    await writeAt(ledger, 0, 60_000)
+    freezeFolderTimes(60_000)
+    await writeAt(ledger, 0)
+    fs.rmSync(`${root}/alpha/${PAGE}`)
+    expect(await outcomeOf(ledger, 3)).toBe('ENOENT')
+    await closed(ledger)
+  })
+
+  test('so is another folder with the same time, in place of a parent', async () => {
+    freezeFolderTimes(0)
+    const ledger = await opened()
+    await writeAt(ledger, 0, 60_000)
+    fs.renameSync(`${root}/alpha`, `${root}/old`)
+    fs.cpSync(`${root}/old`, `${root}/alpha`, { recursive: true })
+    expect(await outcomeOf(ledger, 3)).toBe('ENOENT')
+    await closed(ledger)
+  })
+
+  test('a batch that begins a page is not reported as synced if the prepared file was replaced', async () => {
+    const ledger = await opened()
+    fs.copyFileSync(`${root}/alpha/ledger/blank`, `${root}/copy`)
+    fs.renameSync(`${root}/copy`, `${root}/alpha/ledger/blank`)
+    ledger.append([voted(1, 1, 'x'.repeat(80_000))])
+    expect(await outcomeOf(ledger, 2)).toBe('ENOENT')
+    await closed(ledger)
+    expect(readLedger(new NodeDisk(), `${root}/alpha`)).toMatchObject({ doubt: null })
+  })
 
   test('a start leaves the bytes under a hard link as they are', async () => {
     await closed(await opened())
