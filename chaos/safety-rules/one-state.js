@@ -46,6 +46,11 @@ export const ONE_STATE = [
     edit: [`${LAW}/agreed-past.ts`, 'if (this.base < boundary && (', 'if (false && ('],
     test: [ONE_STATE_TESTS, 'does not replay earlier commands'],
   },
+  {
+    name: 'missed-pause-answers',
+    edit: [`${LAW}/replay-check.ts`, 'if (this.isPassed) return null', 'return null'],
+    test: ['packages/priest/test/law/missed-pause.heavy.test.ts', 'that the new code has made of old decrees'],
+  },
   pastFault('late-pause'),
   {
     name: 'unproven-priest-answers',

@@ -2,7 +2,7 @@ import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError } f
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
-import { LAST_ANSWERS_FILE } from './last-answers.js'
+import { LAST_ANSWERS_FILE } from './digest-file.js'
 import type { Halt, LawGuard } from './law-guard.js'
 
 /**
@@ -35,11 +35,15 @@ export class AgreedPast implements LawGuard {
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
   /**
-   * The digests of the last answers that priests gave before a kill, and that this law has not reproduced, by decree
-   * number. They are not binding, so a binding digest of the same or a later decree overrules them.
+   * The digests of the last answers that priests gave before a kill, and that this law has not reproduced. Two
+   * priests may have different ones for the same decree. They are not binding, so a binding digest of the same or a
+   * later decree overrules them.
    */
-  private readonly owed = new Map<number, BindingDigest>()
-  private contradicted: BindingDigest | null = null
+  private owed: readonly BindingDigest[] = []
+  /** The digests in `owed` for whose decrees this law has given other answers. */
+  private readonly contradicted = new Set<BindingDigest>()
+  /** The last decree whose digest was owed, and has been reproduced. */
+  private paidTo = 0
   /** Whether this process has helped to make a digest binding. A restarted peer's last answers cannot stop it then. */
   private hasBound = false
   private thrown: Error | null = null
@@ -62,6 +66,11 @@ export class AgreedPast implements LawGuard {
     return this.agreed.digest?.number ?? 0
   }
 
+  /** The last decree up to which this law has given the same answers as a majority, or as a priest before a kill. */
+  get reproducedTo(): number {
+    return this.isChecked ? Math.max(this.boundTo, this.paidTo) : 0
+  }
+
   get boundary(): number {
     return this.agreed.boundary?.number ?? 0
   }
@@ -71,17 +80,17 @@ export class AgreedPast implements LawGuard {
   }
 
   get owesAnswers(): boolean {
-    return this.owed.size > 0
+    return this.owed.length > 0
   }
 
   /** The latest digest in `owed`, which peers must reproduce too. */
   get lastOwed(): BindingDigest | undefined {
-    return this.owed.get(Math.max(...this.owed.keys()))
+    return this.owed.toSorted((one, other) => other.number - one.number)[0]
   }
 
   get contradiction(): Halt | null {
-    const from = this.contradicted
-    if (from === null || !this.owed.has(from.number)) return null
+    const from = this.owed.find((digest) => this.contradicted.has(digest))
+    if (from === undefined) return null
     const why = `it answers the decrees up to ${from.number} differently than a priest did just before it was killed: the law was edited without a pause, or it is not deterministic. ${CURE}. If the old answers are to be given up, stop all priests, and delete the file ${LAST_ANSWERS_FILE} in each one's folder; ${RECIPE}`
     return { kind: 'differs', why, from }
   }
@@ -138,14 +147,15 @@ export class AgreedPast implements LawGuard {
   rewind(): void {
     this.unfit = null
     this.base = Number.POSITIVE_INFINITY
-    this.missed = this.contradicted = null
+    this.missed = null
+    this.contradicted.clear()
     if (this.agreed.digest !== null) this.due.set(this.boundTo, this.agreed.digest)
   }
 
   restored(): void {
     this.base = this.executor.number
-    for (const digests of [this.due, this.owed])
-      for (const number of digests.keys()) if (number < this.base) digests.delete(number)
+    for (const number of this.due.keys()) if (number < this.base) this.due.delete(number)
+    this.owed = this.owed.filter(({ number }) => number >= this.base)
     this.applied()
   }
 
@@ -166,21 +176,23 @@ export class AgreedPast implements LawGuard {
     this.executor.copyDigests(this.recent, (number % KEPT) * WORDS)
     const digest = this.due.get(number)
     if (digest !== undefined) this.check(digest)
-    if (this.owed.size > 0) this.checkOwed(number)
+    for (const owed of this.owed) if (owed.number === number) this.checkOwed(owed)
   }
 
   private owe(digest: BindingDigest): void {
     const isPast = digest.number <= this.executor.number && this.base <= this.executor.number
     if (digest.number <= this.boundTo || (isPast && this.digestAt(digest.number) === null)) return
-    this.owed.set(digest.number, digest)
-    this.checkOwed(digest.number)
+    if (this.owed.some(({ number, answers }) => number === digest.number && answers === digest.answers)) return
+    this.owed = [...this.owed, digest]
+    this.checkOwed(digest)
   }
 
-  private checkOwed(number: number): void {
-    const [owed, own] = [this.owed.get(number), this.owed.has(number) ? this.digestAt(number) : null]
-    if (owed === undefined || own === null) return
-    if (own.decrees === owed.decrees && own.answers !== owed.answers) this.contradicted = owed
-    else this.owed.delete(number)
+  private checkOwed(owed: BindingDigest): void {
+    const own = this.digestAt(owed.number)
+    if (own === null) return
+    if (own.decrees === owed.decrees && own.answers !== owed.answers) this.contradicted.add(owed)
+    else this.owed = this.owed.filter((digest) => digest !== owed)
+    if (own.answers === owed.answers) this.paidTo = Math.max(this.paidTo, owed.number)
   }
 
   /**
@@ -227,7 +239,7 @@ export class AgreedPast implements LawGuard {
 
   private keepBinding(digest: BindingDigest): void {
     if (digest.number > this.boundTo) this.agreed = { ...this.agreed, digest }
-    for (const number of this.owed.keys()) if (number <= digest.number) this.owed.delete(number)
+    this.owed = this.owed.filter(({ number }) => number > digest.number)
   }
 
   raiseBoundary(boundary: Boundary): void {

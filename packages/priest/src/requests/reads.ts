@@ -11,6 +11,7 @@ import type { KeyTurns } from './key-turns.js'
 import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
 import {
   becomesDecree,
+  isLocalInquiry,
   lawBehind,
   lawNotDeterministic,
   lawThrew,
@@ -259,7 +260,9 @@ export class Reads {
       const paceMs = options.watches?.pace(request.requester) ?? null
       if (paceMs !== null) return open.answer(request, law.number, encodeMirrorPace(paceMs))
     }
-    const refusal = options.ownLaw?.amendments.refusalOf('inquiry', request.owner)
+    const refusal =
+      options.ownLaw?.amendments.refusalOf('inquiry', request.owner) ??
+      (isLocalInquiry(asked) ? options.ownLaw?.replayCheck.refusal : null)
     if (refusal) return open.fail(request, refusal)
     const startedAt = clock.now()
     const answer = law.inquire(asked.body, request.owner)

@@ -1,18 +1,19 @@
-import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { type Disk, type DiskFile, isFileError, writeAll } from '@paxon/ledger'
 import { type Digest, decodeDigests, encodeDigests } from './digest-comparison.js'
 
+/** Has the digest as of this priest's last answer. It is written before clients get that answer. */
 export const LAST_ANSWERS_FILE = 'last-answers'
+/** Has the checksum of the state of a law of bytes, as of its last rest or shutdown. */
+export const LAST_STATE_FILE = 'last-state'
 const CHECKSUM_BYTES = 4
 const FILE_BYTES_MAX = 64
 
 /**
- * A file with the digest of a user's law as of this priest's last answer. It is written before clients get that answer,
- * but never synced, so it costs no latency and outlasts a kill, though not a loss of power. An error of the disk only
- * leaves an older digest, or none.
+ * A file with one digest of a user's law. It is never synced, so it costs no latency and outlasts a kill, though not a
+ * loss of power. An error of the disk only leaves an older digest, or none.
  */
-export class LastAnswers {
+export class DigestFile {
   private readonly disk: Disk
   private readonly path: string
   /** Seeds the checksum, so that the file of an earlier parliament in this folder is ignored. */
@@ -21,9 +22,9 @@ export class LastAnswers {
   /** The decree of the last digest that was given to `write`; null if none was, and 0 for no digest. */
   private number: number | null = null
 
-  constructor(disk: Disk, folder: string, parliament: string) {
+  constructor(disk: Disk, path: string, parliament: string) {
     this.disk = disk
-    this.path = join(folder, LAST_ANSWERS_FILE)
+    this.path = path
     this.seed = crc32(parliament)
   }
 

@@ -1,0 +1,113 @@
+import { createHash } from 'node:crypto'
+import type { LawExecutor } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
+import type { Clock } from '@paxon/messenger'
+import type { Birth, LegislatorCore } from '@paxon/synod'
+import { ParliamentError, type PeerHello } from '@paxon/wire'
+import type { AgreedPast } from './agreed-past.js'
+import { type Digest, digestText } from './digest-comparison.js'
+import type { DigestFile } from './digest-file.js'
+import type { LawKeeper } from './law-keeper.js'
+import { errorOf } from './restore-law.js'
+import { tally } from './tally.js'
+
+/** A larger state gets no checksum, since computing it blocks the priest. */
+const STATE_BYTES_MAX = 4 * 1024 * 1024
+/** The average rate at which a running priest serializes its state for checksums. */
+const BYTES_PER_MS = 100
+
+export interface ReplayCheckOptions {
+  readonly me: Birth
+  readonly executor: LawExecutor
+  readonly past: Pick<AgreedPast, 'base' | 'reproducedTo'>
+  readonly keeper: Pick<LawKeeper, 'verdict'>
+  readonly core: Pick<LegislatorCore, 'roll' | 'presides' | 'me'>
+  readonly ledger: Pick<Ledger, 'snapshots'>
+  readonly clock: Clock
+  /** Holds a digest whose `answers` is the checksum of the whole state. */
+  readonly lastState: DigestFile
+  /** Returns the hellos of the connected peers. */
+  readonly hellos: () => readonly PeerHello[]
+}
+
+/**
+ * Decides whether a restarted priest may answer from its own state. It may have missed a pause, and have replayed old
+ * decrees with new code. Either of two facts rules that out:
+ * - It has met a majority, of which at least one priest would have reported the pause.
+ * - Its state is known to have existed before: it is a snapshot, or has the same checksum as in an earlier run.
+ */
+export class ReplayCheck {
+  private readonly options: ReplayCheckOptions
+  private hasMetMajority = false
+  /** The last decree as of which `lastState` is known to have this law's state. */
+  private recordedTo = 0
+  /** When the state may be serialized again; never, once it has been too large. */
+  private dueAt = Number.NEGATIVE_INFINITY
+  private numberAtTick = 0
+
+  constructor(options: ReplayCheckOptions) {
+    this.options = options
+    const last = options.lastState.read()
+    if (last?.number === options.executor.number && last.answers === this.digestOfState()?.answers)
+      this.recordedTo = last.number
+  }
+
+  get isPassed(): boolean {
+    const { executor, past } = this.options
+    this.hasMetMajority ||= this.meetsMajority
+    // With `defineLaw`, the digest of the answers also covers all that the commands wrote.
+    const knownTo = executor.defined === null ? this.recordedTo : past.reproducedTo
+    return this.hasMetMajority || executor.number <= Math.max(past.base, knownTo)
+  }
+
+  /** The error for a read or watch that this priest would serve alone; null if it may. */
+  get refusal(): ParliamentError | null {
+    if (this.isPassed) return null
+    const why = 'has not reached a majority since its start, so it cannot tell whether the law was changed meanwhile'
+    return new ParliamentError('BEHIND', `${this.options.core.me.name} ${why}`)
+  }
+
+  private get meetsMajority(): boolean {
+    const { me, core, executor, hellos } = this.options
+    // A peer that is starting may have a pause in its ledger that its hello does not report yet.
+    const peers = hellos().filter(({ ownLaw }) => ownLaw !== undefined && ownLaw.loadedAt <= executor.number)
+    const met = (birth: Birth) => (birth === me || peers.some((peer) => peer.birth === birth) ? 'met' : undefined)
+    return core.presides || tally(core.roll, 'met', met).kind === 'agreed'
+  }
+
+  /** Records the state if no decree has been applied since the last tick. */
+  tick(): void {
+    const { executor, clock } = this.options
+    if (executor.number === this.numberAtTick && clock.now() >= this.dueAt) this.record()
+    this.numberAtTick = executor.number
+  }
+
+  /** Stores the checksum of the state for the next start. */
+  record(): void {
+    const { executor, keeper, lastState } = this.options
+    if (executor.number === this.recordedTo || !keeper.verdict.isReady || !this.isPassed) return
+    this.recordedTo = executor.number
+    lastState.write(executor.number, () => this.digestOfState())
+  }
+
+  /** @returns null if the state is too large or cannot be serialized, and with `defineLaw`, which needs no checksum */
+  private digestOfState(): Digest | null {
+    const { executor, ledger, clock } = this.options
+    const isLarge = (ledger.snapshots.all.at(-1)?.bytes ?? 0) > STATE_BYTES_MAX
+    if (executor.defined !== null || isLarge || this.dueAt === Number.POSITIVE_INFINITY) return null
+    const hash = createHash('sha256')
+    let bytes = 0
+    const error = errorOf(() => {
+      for (const piece of executor.snapshotInPieces()) {
+        bytes += piece.length
+        if (bytes > STATE_BYTES_MAX) break
+        hash.update(piece)
+      }
+    })
+    const hasFailed = error !== null || bytes > STATE_BYTES_MAX
+    this.dueAt = hasFailed ? Number.POSITIVE_INFINITY : clock.now() + bytes / BYTES_PER_MS
+    if (hasFailed) return null
+    const answers = digestText(hash.digest('hex').slice(0, 16))
+    return { number: executor.number, decrees: digestText(executor.decreesDigest), answers }
+  }
+}
