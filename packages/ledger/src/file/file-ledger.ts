@@ -565,7 +565,6 @@ class PageFile {
   }
 }
 
-/** The current page has lost its name. Its folder may belong to another ledger by now, so nothing there is touched. */
 /** @param cause the disk's error, or null if the read succeeded but the bytes are damaged */
 function unreadableDecree(path: string, number: number, cause: Error | null): ParliamentError {
   const why = cause?.message ?? 'its bytes are damaged there'
