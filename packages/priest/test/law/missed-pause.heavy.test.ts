@@ -108,6 +108,18 @@ describe('a law of bytes', () => {
     }
   })
 
+  test('answers at a priest without a seat, once that has met a majority', async () => {
+    const { island, done, kill, ready, pay, balanceAt } = await founded(Bank)
+    await pay(100)
+    const gamma = island.host('gamma')
+    await done(citizenOf(island, ['alpha']).changeRoll({ remove: ['gamma'] }))
+    kill('gamma')
+    gamma.disk.wipe('island/gamma')
+    void gamma.start({ law: new Bank(), noSeat: true })
+    await ready('gamma')
+    expect(await balanceAt('gamma')).toBe(100)
+  })
+
   test('with a large state is not serialized at each rest, and answers alone once it has met a majority', async () => {
     let snapshots = 0
     class Large extends Bank {
