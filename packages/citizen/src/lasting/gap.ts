@@ -104,7 +104,7 @@ export function watchAfter(parts: Parts, { topic }: Order, after: string, limits
 export const gapError = (name: string, cursor: string | null): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
-    placeOf(cursor)?.decree === null
+    cursor === SHORTEST_DUTY || placeOf(cursor)?.decree === null
       ? `The results of the consumer ${quoted(name)} must be rebuilt: an onGap has not finished, a priest may have sent wrong changes, or the parliament was restored. Give onGap to rebuild them from the state. Or repair them yourself and delete that key, which skips all changes until the consumer starts again.`
       : `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore. If a priest that is down has them, start the consumer again when it is back. Otherwise give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
   )

@@ -184,27 +184,37 @@ describe('a consumer that has committed a wrong change', () => {
     reader.close()
   })
 
-  test('stores the correction although its cursor has no room to grow', async () => {
-    const { island, done, writer, reader, law, follower, copies, consume } = await setUpConsumer()
-    const { lawKeeper } = memberOf(follower)
-    const stateDiffers = jest.spyOn(lawKeeper, 'stateDiffers').mockImplementation(() => {})
-    consume({}).catch(() => {})
-    await island.pass(500)
-    Reflect.get(law, 'entries').get('epoch').value = '50'
-    await done(writer.increment('epoch'))
-    await island.until(() => copies.length === 1)
-    await done(writer.limitPrefix('c', 1))
-    stateDiffers.mockRestore()
-    lawKeeper.stateDiffers('its snapshot differs')
-    await island.pass(5_000)
-    reader.close()
-    await done(writer.limitPrefix('c', null))
-    const rebuilt = jest.fn()
-    writer.consume('c', { prefix: 'epoch' }, () => {}, { onGap: rebuilt, onError() {} }).catch(() => {})
-    await island.pass(20_000)
-    expect(rebuilt.mock.calls).toMatchObject([[{ entries: [{ key: 'epoch', value: '11' }] }, {}]])
-    writer.close()
-  })
+  test.each(['its cursor has no room to grow', 'the majority is away'])(
+    'stores the correction although %s',
+    async (why) => {
+      const { island, done, writer, reader, law, follower, copies, consume } = await setUpConsumer()
+      const { lawKeeper } = memberOf(follower)
+      const stateDiffers = jest.spyOn(lawKeeper, 'stateDiffers').mockImplementation(() => {})
+      consume({ deadlineMs: 1_000 }).catch(() => {})
+      await island.pass(500)
+      Reflect.get(law, 'entries').get('epoch').value = '50'
+      await done(writer.increment('epoch'))
+      await island.until(() => copies.length === 1)
+      const away = island.names.filter((name) => why === 'the majority is away' && name !== follower.name)
+      if (away.length === 0) await done(writer.limitPrefix('c', 1))
+      for (const name of away) island.host(name).kill()
+      stateDiffers.mockRestore()
+      lawKeeper.stateDiffers('its snapshot differs')
+      await island.pass(5_000)
+      for (const name of away) void island.host(name).start()
+      await island.pass(10_000)
+      reader.close()
+      await done(writer.limitPrefix('c', null))
+      const resume = (options?: ConsumeOptions) =>
+        writer.consume('c', { prefix: 'epoch' }, () => {}, { ...options, onError() {} })
+      expect(await failure(island, resume())).toEqual(said('STATE_GONE', 'none', /must be rebuilt/))
+      const rebuilt = jest.fn()
+      resume({ onGap: rebuilt }).catch(() => {})
+      await island.pass(20_000)
+      expect(rebuilt.mock.calls).toMatchObject([[{ entries: [{ key: 'epoch', value: '11' }] }, {}]])
+      writer.close()
+    },
+  )
 
   test.each(['succeeds', 'fails'])('stores the correction during a slow batch, which then %s', async (ending) => {
     const { island, done, writer, reader, law, follower, copies, consume, onGap, cursor, sleep } = await setUpConsumer()
