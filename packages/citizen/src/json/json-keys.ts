@@ -56,8 +56,9 @@ import { TypedUpdate } from './typed-update.js'
 /** Options of `json`. */
 export interface JsonOptions {
   /**
-   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list, a
-   * page or `waitFor` throws, and a watch or mirror warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
+   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list or
+   * page throws, as does a `waitFor` whose condition holds. A watch or mirror warns with `PAXON_INVALID_VALUE`, up to
+   * ten times a minute.
    */
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }

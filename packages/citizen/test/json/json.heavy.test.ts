@@ -223,6 +223,34 @@ describe('a stored value that does not fit', () => {
     })(),
   )
 
+  test.each([
+    ['stays', false, invalid('flags/a', 'on')],
+    ['was deleted meanwhile', true, { size: 6 }],
+  ])('counts in a waitFor that gets the state again, in several pages: it %s', (_, isDeleted, result) =>
+    onIsland(async (citizen, island) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      let gate: Promise<unknown> = Promise.resolve()
+      const flags = citizen.json(
+        'flags/',
+        Flag.refine(() => gate.then(() => true)),
+      )
+      await citizen.put('flags/a', '{"on":1}')
+      const condition = jest.fn((keys: ReadonlyMap<string, unknown>) => keys.has('last'))
+      const waiting = flags.waitFor({ prefix: '' }, condition).catch((error: unknown) => error)
+      while (condition.mock.calls.length === 0) await sleep(island, 10)
+      // While the schema holds the mirror up, it falls so far behind that it gets the state.
+      gate = (async () => {
+        for (let i = 0; i < 5; i++) await citizen.put(`flags/b${i}`, `{"on":true}${' '.repeat(1_000_000)}`)
+        for (let i = 0; i < 2; i++) await citizen.put('flags/b1', `{"on":false}${' '.repeat(1_000_000)}`)
+        if (isDeleted) await citizen.delete('flags/a')
+        await citizen.put('flags/last', '{"on":true}')
+        await sleep(island, 100)
+      })()
+      expect(await waiting).toMatchObject(result)
+      warnings.mockRestore()
+    })(),
+  )
+
   test(
     'rejects a get, and is reported and left out by a list and a watch',
     onIsland(async (citizen) => {

@@ -319,6 +319,25 @@ test.each([10, 9])('at level %d, a sync finds the keys that expire among many eq
   expect([changes.length, unchanged.length]).toEqual([0, input.size - 2])
 })
 
+test('a sync finds a key that expires if the level rises after its list', async () => {
+  const island = new Island('alpha')
+  new TestGod(island, island.names, null, 16)
+  const host = island.host('alpha')
+  void host.start({ holdLevel: 9 })
+  const own = citizenOf(island, ['alpha'])
+  await settled(island, own.put('t/a', 'same', { ttlMs: 600_000 }))
+  const page = own.page.bind(own)
+  jest.spyOn(own, 'page').mockImplementationOnce(async (...call) => {
+    const unmarked = await page(...call)
+    host.kill()
+    void host.start()
+    while (host.status.level !== 10) await new Promise<void>((resolve) => island.clock.after(100, resolve))
+    return unmarked
+  })
+  const plan = await settled(island, planSync(own, 't/', new Map([['t/a', 'same']])))
+  expect(plan).toMatchObject({ level: 10, unchanged: [], leftOut: [{ key: 't/a', why: 'expiring' }] })
+})
+
 /** A service writes records, and a faulty worker spoils each one soon after. Every third record has a TTL. */
 async function planForSpoiled(records: number, snapshotDecrees: number) {
   const island = new Island('alpha')
