@@ -13,13 +13,13 @@ import { tally } from './tally.js'
 
 /** A larger state gets no checksum, since computing it blocks the priest. */
 const STATE_BYTES_MAX = 4 * 1024 * 1024
-/** The average rate at which a running priest serializes its state for checksums. */
-const BYTES_PER_MS = 100
+/** After computing a checksum, a running priest waits this many times as long before it computes the next. */
+const REST_FACTOR = 100
 
 export interface ReplayCheckOptions {
   readonly me: Birth
   readonly executor: LawExecutor
-  readonly past: Pick<AgreedPast, 'base' | 'reproducedTo'>
+  readonly past: Pick<AgreedPast, 'base' | 'reproducedTo' | 'isChecked'>
   readonly keeper: Pick<LawKeeper, 'verdict'>
   readonly core: Pick<LegislatorCore, 'roll' | 'presides' | 'me'>
   readonly ledger: Pick<Ledger, 'snapshots'>
@@ -38,7 +38,7 @@ export interface ReplayCheckOptions {
  */
 export class ReplayCheck {
   private readonly options: ReplayCheckOptions
-  private hasMetMajority = false
+  private metMajority = false
   /** The last decree as of which `lastState` is known to have this law's state. */
   private recordedTo = 0
   /** When the state may be serialized again; never, once it has been too large. */
@@ -54,7 +54,6 @@ export class ReplayCheck {
 
   get isPassed(): boolean {
     const { executor, past } = this.options
-    this.hasMetMajority ||= this.meetsMajority
     // With `defineLaw`, the digest of the answers also covers all that the commands wrote.
     const knownTo = executor.defined === null ? this.recordedTo : past.reproducedTo
     return this.hasMetMajority || executor.number <= Math.max(past.base, knownTo)
@@ -62,17 +61,25 @@ export class ReplayCheck {
 
   /** The error for a read or watch that this priest would serve alone; null if it may. */
   get refusal(): ParliamentError | null {
-    if (this.isPassed) return null
+    return this.isPassed ? null : this.refusalOfPast
+  }
+
+  /** The error for a watch of earlier changes, which the checksum of the last state does not cover; null if it may. */
+  get refusalOfPast(): ParliamentError | null {
+    if (this.hasMetMajority) return null
     const why = 'has not reached a majority since its start, so it cannot tell whether the law was changed meanwhile'
     return new ParliamentError('BEHIND', `${this.options.core.me.name} ${why}`)
   }
 
-  private get meetsMajority(): boolean {
-    const { me, core, executor, hellos } = this.options
+  private get hasMetMajority(): boolean {
+    const { me, core, executor, past, hellos } = this.options
+    // The roll may be outdated until the law has reached the digests that the peers have reported.
+    if (this.metMajority || !past.isChecked) return this.metMajority
     // A peer that is starting may have a pause in its ledger that its hello does not report yet.
     const peers = hellos().filter(({ ownLaw }) => ownLaw !== undefined && ownLaw.loadedAt <= executor.number)
     const met = (birth: Birth) => (birth === me || peers.some((peer) => peer.birth === birth) ? 'met' : undefined)
-    return core.presides || tally(core.roll, 'met', met).kind === 'agreed'
+    this.metMajority = core.presides || tally(core.roll, 'met', met).kind === 'agreed'
+    return this.metMajority
   }
 
   /** Records the state if no decree has been applied since the last tick. */
@@ -95,6 +102,7 @@ export class ReplayCheck {
     const { executor, ledger, clock } = this.options
     const isLarge = (ledger.snapshots.all.at(-1)?.bytes ?? 0) > STATE_BYTES_MAX
     if (executor.defined !== null || isLarge || this.dueAt === Number.POSITIVE_INFINITY) return null
+    const startedAt = clock.now()
     const hash = createHash('sha256')
     let bytes = 0
     const error = errorOf(() => {
@@ -105,7 +113,7 @@ export class ReplayCheck {
       }
     })
     const hasFailed = error !== null || bytes > STATE_BYTES_MAX
-    this.dueAt = hasFailed ? Number.POSITIVE_INFINITY : clock.now() + bytes / BYTES_PER_MS
+    this.dueAt = hasFailed ? Number.POSITIVE_INFINITY : clock.now() + (clock.now() - startedAt) * REST_FACTOR
     if (hasFailed) return null
     const answers = digestText(hash.digest('hex').slice(0, 16))
     return { number: executor.number, decrees: digestText(executor.decreesDigest), answers }

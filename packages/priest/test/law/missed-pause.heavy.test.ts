@@ -76,6 +76,24 @@ describe('a law of bytes', () => {
     expect(await balanceAt('delta')).toBe('BEHIND')
   })
 
+  test('nor if its priest meets a majority of an outdated roll', async () => {
+    const { island, citizen, done, kill, start, pay, balanceAt } = await founded(Bank)
+    await pay(100)
+    const [president, removed] = [island.president.name, island.follower.name]
+    const [cutOff = ''] = NAMES.filter((name) => name !== president && name !== removed)
+    start(Bank, 'delta')
+    await island.pass(500)
+    kill(removed)
+    await done(citizen.changeRoll({ add: ['delta'], remove: [removed] }))
+    await island.pass(300)
+    for (const name of [president, 'delta']) island.hub.cut(name, cutOff)
+    await done(citizenOf(island, [president]).pauseLaw())
+    kill(president, 'delta')
+    start(Fee, removed)
+    await island.pass(2_000)
+    expect(await balanceAt(removed)).toBe('BEHIND')
+  })
+
   test('nor if its priest starts at the very moment when the pause is confirmed', async () => {
     const { island, citizen, done, kill, start, pay } = await founded(Bank)
     await pay(100)
@@ -120,6 +138,23 @@ describe('a law of bytes', () => {
     expect(await balanceAt('gamma')).toBe(100)
   })
 
+  test('with a slow snapshot is not serialized after each write', async () => {
+    let work = () => {}
+    class Slow extends Bank {
+      override snapshot() {
+        work()
+        return super.snapshot()
+      }
+    }
+    const { island, pay } = await founded(Slow, ['alpha'])
+    work = jest.fn(() => island.host('alpha').work(50))
+    for (let writes = 0; writes < 5; writes++) {
+      await pay(1)
+      await island.pass(300)
+    }
+    expect(work).toHaveBeenCalledTimes(1)
+  })
+
   test('with a large state is not serialized at each rest, and answers alone once it has met a majority', async () => {
     let snapshots = 0
     class Large extends Bank {
@@ -146,25 +181,65 @@ describe('a law of bytes', () => {
   })
 })
 
-test('a subclass of the store begins no watch from such a state', async () => {
+describe('a subclass of the store', () => {
   class Old extends KeyValueLaw {}
   class Shouting extends KeyValueLaw {
     override apply(...[decree, ...more]: Parameters<KeyValueLaw['apply']>) {
       return super.apply(Buffer.from(Buffer.from(decree).toString().replace('quiet', 'QUIET')), ...more)
     }
   }
-  const { island, citizen, done, kill, start } = await founded(Old)
-  await done(citizen.put('k', 'quiet'))
-  await island.pass(1_000)
-  kill('gamma')
-  await done(citizen.pauseLaw())
-  kill('alpha', 'beta')
-  const mirrored = (Class: new () => Law) => {
-    start(Class, 'gamma')
-    const mirror = citizenOf(island, ['gamma']).mirror({ key: 'k' }, { level: 'local', deadlineMs: 5_000 })
-    return done(mirror.ready.then(() => mirror.get('k')).catch(() => 'no answer'))
-  }
-  expect([await mirrored(Shouting), await mirrored(Old)]).toEqual(['no answer', 'quiet'])
+  const mirrorAt = (island: Island, name: string) =>
+    citizenOf(island, [name]).mirror({ key: 'k' }, { level: 'local', deadlineMs: 5_000 })
+
+  test('begins no watch from such a state', async () => {
+    const { island, citizen, done, kill, start } = await founded(Old)
+    await done(citizen.put('k', 'quiet'))
+    await island.pass(1_000)
+    kill('gamma')
+    await done(citizen.pauseLaw())
+    kill('alpha', 'beta')
+    const mirrored = (Class: new () => Law) => {
+      start(Class, 'gamma')
+      const mirror = mirrorAt(island, 'gamma')
+      return done(mirror.ready.then(() => mirror.get('k')).catch(() => 'no answer'))
+    }
+    expect([await mirrored(Shouting), await mirrored(Old)]).toEqual(['no answer', 'quiet'])
+  })
+
+  test('ends a watch when its priest learns more old decrees from one that has missed the pause too', async () => {
+    const { island, citizen, done, kill, start } = await founded(Old, [...NAMES, 'delta', 'epsilon'])
+    for (const [value, name] of Object.entries({ first: 'epsilon', quiet: 'delta' })) {
+      await done(citizen.put('k', value))
+      await island.pass(500)
+      kill(name)
+    }
+    await done(citizen.pauseLaw())
+    kill(...NAMES)
+    start(Shouting, 'epsilon')
+    const mirror = mirrorAt(island, 'epsilon')
+    await done(mirror.ready)
+    start(Shouting, 'delta')
+    await island.pass(3_000)
+    expect(island.host('epsilon').status.applied).toBe(island.host('delta').status.applied)
+    expect(mirror.get('k')).toBe('first')
+  })
+
+  test('tells no earlier changes alone, although its last state is right', async () => {
+    const { island, citizen, done, kill, start } = await founded(Old)
+    const { decree } = await done(citizen.put('k', 'first'))
+    for (const value of ['quiet', 'last']) await done(citizen.put('k', value))
+    await island.pass(500)
+    kill('gamma')
+    await done(citizen.pauseLaw())
+    kill(...NAMES)
+    start(Shouting, 'gamma')
+    const reader = citizenOf(island, ['gamma'])
+    expect(await done(reader.get('k', { level: 'local' }))).toMatchObject({ value: 'last' })
+    const next = reader.watch({ key: 'k' }, { after: decree }).next()
+    await island.pass(1_000)
+    start(Shouting, 'alpha', 'beta')
+    expect(JSON.stringify(await done(next))).not.toContain('QUIET')
+  })
 })
 
 describe('a law of defineLaw', () => {
