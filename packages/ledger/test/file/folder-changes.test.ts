@@ -98,6 +98,7 @@ describe('on a real disk', () => {
 
   test.each([
     ['within one step of a coarse clock', 0, [0, 1_500], 0],
+    ['just after the step of a coarse clock in which it happened', 0, [0, 1_500], 700],
     ['within one step of a clock that is behind', 3_600_000, [0, 1_500], 0],
     ['a second later, if folders keep their times for ever', 3_600_000, [0, 60_000], 1_000],
   ])('the deletion of a page is noticed %s', async (_, behindMs, times, laterMs) => {

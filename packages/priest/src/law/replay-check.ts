@@ -22,7 +22,7 @@ export interface ReplayCheckOptions {
   readonly past: Pick<AgreedPast, 'base' | 'reproducedTo' | 'isChecked'>
   readonly keeper: Pick<LawKeeper, 'verdict'>
   readonly core: Pick<LegislatorCore, 'roll' | 'presides' | 'me'>
-  readonly ledger: Pick<Ledger, 'snapshots'>
+  readonly ledger: { readonly snapshots: Pick<Ledger['snapshots'], 'all'> }
   readonly clock: Clock
   /** Holds a digest whose `answers` is the checksum of the whole state. */
   readonly lastState: DigestFile

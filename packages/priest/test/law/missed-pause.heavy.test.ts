@@ -126,6 +126,17 @@ describe('a law of bytes', () => {
     }
   })
 
+  test('answers alone with the new code from the snapshot of the pause, which needs no checksum', async () => {
+    const { island, citizen, done, kill, start, pay, balanceAt } = await founded(Bank)
+    await pay(100)
+    await done(citizen.pauseLaw())
+    await island.pass(500)
+    kill(...NAMES)
+    island.host('gamma').disk.remove('island/gamma/last-state')
+    start(Fee, 'gamma')
+    expect(await balanceAt('gamma')).toBe(100)
+  })
+
   test('answers at a priest without a seat, once that has met a majority', async () => {
     const { island, done, kill, ready, pay, balanceAt } = await founded(Bank)
     await pay(100)
@@ -218,10 +229,14 @@ describe('a subclass of the store', () => {
     start(Shouting, 'epsilon')
     const mirror = mirrorAt(island, 'epsilon')
     await done(mirror.ready)
+    const lastAnswers = () => island.host('epsilon').disk.read('island/epsilon/last-answers', 0, 64)
+    const before = Buffer.from(lastAnswers())
     start(Shouting, 'delta')
     await island.pass(3_000)
     expect(island.host('epsilon').status.applied).toBe(island.host('delta').status.applied)
     expect(mirror.get('k')).toBe('first')
+    // The next start would take the new code's answers for ones that a client has got.
+    expect(Buffer.from(lastAnswers())).toEqual(before)
   })
 
   test('tells no earlier changes alone, although its last state is right', async () => {
