@@ -48,7 +48,7 @@ export const ONE_STATE = [
   },
   {
     name: 'missed-pause-answers',
-    edit: [`${LAW}/replay-check.ts`, 'if (this.hasMetMajority) return null', 'return null'],
+    edit: [`${LAW}/replay-check.ts`, 'this.isPassed ? null : this.refusalOfPast', 'null'],
     test: ['packages/priest/test/law/missed-pause.heavy.test.ts', 'that the new code has made of old decrees'],
   },
   pastFault('late-pause'),
