@@ -29,6 +29,7 @@ import { type Outcome, Verdict } from './outcome.js'
 import { drillKindOf, planOfDrill } from './programs/drill-plan.js'
 import { drawsPrograms, planOfPrograms } from './programs/plan.js'
 import { Programs } from './programs/programs.js'
+import type { ProgramsPlan } from './programs/services.js'
 import { RARE_CASES, type RareCase } from './rare-cases.js'
 import { drawsRestore, RestoreRun } from './restore-run.js'
 import { Administrator, drawsAccounts, planOfAccounts } from './world/accounts.js'
@@ -365,7 +366,7 @@ class SeedRun {
     void administrator.conclude().then(() => {
       isDone = true
     })
-    await this.until(() => isDone, PROGRAMS_MS, 'the accounts could not be checked')
+    if (await this.until(() => isDone, PROGRAMS_MS, 'the accounts could not be checked')) this.checkReplies()
   }
 
   async runRestore(): Promise<void> {
@@ -374,15 +375,22 @@ class SeedRun {
     const restore = new RestoreRun(world, { hosts, god, faults, worldWith })
     god.start()
     for (const host of hosts) host.start()
-    if (await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded')) await restore.run()
+    if (!(await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
+    await restore.run()
+    this.checkReplies()
   }
 
   async runPrograms(): Promise<void> {
-    const { world, hosts, faults, god, plan } = this
-    const { scheduler, verdict, links, monitor } = world
+    const { world, hosts, plan } = this
     if (plan.programs === null) throw new Error('the plan has no programs')
     const programs = new Programs(world, plan.programs, hosts, new Chance(`${plan.seed}`).split('programs'))
-    const { aheadMs, outage, shortOfRoom } = plan.programs
+    const run = this.runWith.bind(this, programs, plan.programs)
+    await (plan.drill?.strikes.includes('sessions evicted') ? programs.evictions.during(run) : run())
+  }
+
+  private async runWith(programs: Programs, { aheadMs, outage, shortOfRoom }: ProgramsPlan): Promise<void> {
+    const { world, hosts, faults, god, plan } = this
+    const { scheduler, verdict, links, monitor } = world
     hosts.find(({ name }) => name === shortOfRoom)?.fillDisk(1.5 * DISK_RESERVE_BYTES)
     scheduler.after(0, () => programs.begin())
     await scheduler.runUntil(() => false, aheadMs)
@@ -460,11 +468,15 @@ class SeedRun {
   }
 
   private checkDigestsAndReplies(): void {
-    const { verdict, timeline, monitor } = this.world
     checkDigests(
       this.hosts.flatMap(({ status }) => status ?? []),
-      verdict,
+      this.world.verdict,
     )
+    this.checkReplies()
+  }
+
+  private checkReplies(): void {
+    const { verdict, timeline, monitor } = this.world
     checkReplies(timeline, monitor.agreement.withoutGaps, monitor.founding?.format ?? 1, this.newLaw(), verdict)
   }
 

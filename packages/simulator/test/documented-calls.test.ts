@@ -1,9 +1,9 @@
 import { CALLS, optionsOf } from './documented-calls.js'
-import { NOT_SIMULATED, SIMULATED, WITHOUT_EFFECT } from './simulated-calls.js'
+import { SIMULATED, WITHOUT_EFFECT } from './simulated-calls.js'
 
 const writes = [...CALLS.keys()].filter((call) => !WITHOUT_EFFECT.includes(call))
 const documented = new Set([...CALLS.keys(), ...writes.flatMap(optionsOf)])
-const listed = [...SIMULATED, ...WITHOUT_EFFECT, ...NOT_SIMULATED]
+const listed = [...SIMULATED, ...WITHOUT_EFFECT]
 
 // If this fails, use the new call or option in src/programs with a check of its effect, and add it to SIMULATED.
 test('each documented call and option that changes state is simulated', () => {

@@ -30,7 +30,7 @@ export const SIMULATED = words(`
   LeadOptions.value LastingOptions.ttlMs LastingOptions.deadlineMs LastingOptions.signal LastingOptions.onError
   ConsumeOptions.onGap ConsumeOptions.maxBatch ConsumeOptions.retryMs
   RollWish.add RollWish.remove AccountSettings.read AccountSettings.write AccountSettings.rate
-  AccountSettings.bandwidth FinishRotationOptions.force
+  AccountSettings.bandwidth FinishRotationOptions.force FinishRotationOptions.unusedForMs
 `)
 
 /** These calls, with their options, and these options change nothing in a parliament. Programs use some of them. */
@@ -41,6 +41,3 @@ export const WITHOUT_EFFECT = words(`
   accounts.list accounts.access locks.query
   InquiryOptions.level InquiryOptions.atLeast JsonOptions.onInvalid ChangeRollOptions.onWait
 `)
-
-/** This one only decides whether the client asks for the change at all, and `force` asks for the same. */
-export const NOT_SIMULATED = ['FinishRotationOptions.unusedForMs']

@@ -32,6 +32,8 @@ export class AccountChecker {
   /** The time at which the administrator learnt of each of the `endings`. */
   private readonly endedAt = new Map<string, number>()
   private readonly uses: Use[] = []
+  /** When each successful call began and ended. A priest has seen its secret in between. */
+  private readonly calls: { readonly secret: string; readonly from: number; readonly to: number }[] = []
   private readonly removals: { readonly account: string; readonly decree: number }[] = []
   private readonly endedLeases: { readonly lease: TeamLease; readonly decree: number }[] = []
 
@@ -67,6 +69,17 @@ export class AccountChecker {
   used(access: UsedAccess, what: string, decree: number, beganLater = false): void {
     this.uses.push({ ...access, what, decree })
     if (beganLater) this.verdict.wrong(`${what} with ${access.secret} began after that access had ended, and succeeded`)
+  }
+
+  called(secret: string, from: number, to: number): void {
+    this.calls.push({ secret, from, to })
+  }
+
+  /** Records that all priests have vouched that nobody used these secrets between two times. */
+  unused(secrets: readonly string[], from: number, to: number): void {
+    const call = this.calls.find((each) => secrets.includes(each.secret) && each.from > from && each.to < to)
+    if (call !== undefined)
+      this.verdict.wrong(`${call.secret} was revoked as unused since ${from} ms, and a call began at ${call.from} ms`)
   }
 
   check(): void {

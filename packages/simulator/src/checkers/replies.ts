@@ -44,8 +44,8 @@ export function checkReplies(
     const why = envelope?.kind === 'decree' && outcome !== null ? sessions.objection(number, envelope, outcome) : null
     if (why !== null) verdict.wrong(`decree ${number} ${why}`)
     for (const { mark } of timeline.uncertain.filter((each) => each.decree === number))
-      if (sessions.mayStillPass(mark))
-        verdict.wrong(`the write ${mark} can still pass after decree ${number}, which has answered a later call`)
+      if (sessions.isUnsettled(mark))
+        verdict.wrong(`the write ${mark} is not given up by decree ${number}, which has answered a later call`)
     for (const [exchange, answer] of answered.get(number) ?? []) {
       const { request } = exchange
       const why =
@@ -88,6 +88,8 @@ class SessionChecker {
   private readonly applied = new Map<string, { readonly number: number; readonly answer: Uint8Array }>()
   private readonly acked = new Map<number, number>()
   private readonly voided = new Set<string>()
+  /** The sessions for which a decree was answered with SESSION_ENDED. */
+  private readonly ended = new Set<number>()
   private readonly opened = new Set<number>()
   /** The answers of decrees up to this one may have been dropped. */
   private forgotten = 0
@@ -103,7 +105,9 @@ class SessionChecker {
   objection(number: number, write: DecreeEnvelope, outcome: DecreeOutcome): string | null {
     const { session } = write
     const id = idOf(write)
+    if (outcome.kind === 'ended') this.ended.add(session)
     if (outcome.kind !== 'answered' && outcome.kind !== 'acknowledged') return null
+    if (this.ended.has(session)) return `takes the write ${id}, although its session had ended`
     const acked = Math.max(this.acked.get(session) ?? 0, write.acked)
     this.acked.set(session, acked)
     if (isVoiding(write)) for (const each of voidedIn(write.body)) this.voided.add(idOf({ session, seq: each }))
@@ -131,14 +135,19 @@ class SessionChecker {
     return `applies ${shown(write.body)}, which was said to have no effect by ${denials.join(', ')}`
   }
 
-  /** Whether a priest has received the write with this mark, and it is neither refused, applied nor void. */
-  mayStillPass(mark: string): boolean {
+  /**
+   * Whether a priest has received the write with this mark, and it is neither refused nor given up. That it was applied
+   * is mere luck, which its client cannot know. But one that has lost a race need not be its call's last write.
+   */
+  isUnsettled(mark: string): boolean {
     const pattern = new RegExp(`${mark}(?!\\d)`)
     const { request } =
       this.timeline.exchanges.find(
         ({ request }) => request.type === 'petition' && pattern.test(textOf(request.body)),
       ) ?? {}
-    if (request?.type !== 'petition' || this.applied.has(idOf(request)) || this.isGivenUp(request)) return false
+    if (request?.type !== 'petition' || this.ended.has(request.session) || this.isGivenUp(request)) return false
+    const first = this.applied.get(idOf(request))
+    if (first !== undefined && /"ok":false|"refused"/.test(textOf(first.answer))) return false
     return this.timeline
       .attemptsOf(request)
       .some(({ replies: [reply] }) => reply?.type !== 'error' || reply.outcome !== 'none')

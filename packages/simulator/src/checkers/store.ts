@@ -11,6 +11,7 @@ import {
   readOnceRefusal,
   readOperation,
   type SweepEnvelope,
+  TTL_BALLOT_LEVEL,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
@@ -147,7 +148,8 @@ export class StoreChecker {
       const stepMs = (this.leftMs.get(ttl) ?? 0) - leftMs
       if (stepMs < 0 || stepMs > measuredMs + ROUNDING_MS)
         this.verdict.wrong(`decree ${number} takes ${stepMs} ms from ${key}, and its president measured ${measuredMs}`)
-      if (leftMs + ageMs < ttl.ms)
+      // Below that level, a key may expire early by the overlap of two terms.
+      if (leftMs + ageMs < ttl.ms && this.executor.level >= TTL_BALLOT_LEVEL)
         this.verdict.wrong(`decree ${number} leaves ${key} ${leftMs} ms of ${ttl.ms}, ${ageMs} ms after its write`)
       this.leftMs.set(ttl, leftMs)
       if (gone.has(key)) this.model.keys.set(number, key, null)

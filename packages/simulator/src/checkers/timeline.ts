@@ -44,7 +44,7 @@ export interface Reliance {
  */
 export class Timeline {
   readonly exchanges: Exchange[] = []
-  /** The writes of unknown outcome that must have passed or been voided by some decree, each by a text in its body. */
+  /** The writes of unknown outcome that must have been given up by some decree, each by a text in its body. */
   readonly uncertain: { readonly mark: string; readonly decree: number }[] = []
   /** The host of each client's connection, oldest first. */
   readonly clients: string[] = []

@@ -115,6 +115,7 @@ export class Ambush {
     const inward = peers.map((peer) => [peer, host.hostname] as const)
     const outward = peers.map((peer) => [host.hostname, peer] as const)
     const reset = () => links.hub.reset(victim, involved.hostname)
+    const cutOff = () => stall(hosts.flatMap(({ hostname: at }) => [[victim, at] as const, [at, victim] as const]))
     const text = `${strike} for ${Math.round(ms)} ms (${host.name}, ${victim})`
     trace.log(scheduler.now, '*', `as ${priest} ${kind}: ${text}`)
     switch (strike) {
@@ -136,7 +137,12 @@ export class Ambush {
       case 'lost requests':
         return reset()
       case 'client cut off':
-        return stall(hosts.flatMap(({ hostname }) => [[victim, hostname] as const, [hostname, victim] as const]))
+        return cutOff()
+      case 'client sleeps':
+        site.strikeProgram(strike, victim, ms)
+        // A machine often wakes before its network does, so that no priest tells it what it has lost.
+        return void scheduler.after(ms - 1, () => site.hasEnded() || chance.happens(0.5) || cutOff())
+      case 'sessions evicted':
       case 'client frozen':
       case 'client ends':
         return site.strikeProgram(strike, victim, ms)

@@ -55,6 +55,8 @@ export interface Plan {
   readonly olderReleaseShare: number
   /** The feature level of the founding, if it is one at which priests serve nothing until they have raised it. */
   readonly foundingLevel?: number
+  /** The feature level at which all priests hold the parliament. */
+  readonly holdLevel?: number
   readonly links: LinksPlan
   readonly messengers: MessengersPlan
   /** The mean number of milliseconds between two faults of a kind. Kinds that are missing never happen. */
@@ -158,8 +160,10 @@ export const STRIKES = [
   'lost requests',
   'client cut off',
 ] as const
-export type Strike = (typeof STRIKES)[number]
-export type ProgramStrike = (typeof PROGRAM_STRIKES)[number]
+/** Faults that a drill has much of, or nothing, since it takes several to hit a program that holds something. */
+export const HEAVY_STRIKES = ['client sleeps', 'sessions evicted'] as const
+export type Strike = (typeof STRIKES | typeof HEAVY_STRIKES)[number]
+export type ProgramStrike = (typeof PROGRAM_STRIKES | typeof HEAVY_STRIKES)[number]
 
 /** How a simulated operator changes the roll during the faults. */
 export interface RollChangesPlan {

@@ -1,7 +1,15 @@
-import { LATEST_LEVEL } from '@paxon/law'
+import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { drawLeases, drawPriest, drawRollChanges, NAMES } from '../faults/draw-plan.js'
 import { isLedgerFault } from '../faults/ledger-faults.js'
-import { CLOCK_RATES, FAULTS, type Plan, SMALL_PAGE_BYTES, STRIKES, type WriterPlan } from '../faults/plan.js'
+import {
+  CLOCK_RATES,
+  FAULTS,
+  HEAVY_STRIKES,
+  type Plan,
+  SMALL_PAGE_BYTES,
+  STRIKES,
+  type WriterPlan,
+} from '../faults/plan.js'
 import { planOfAccounts } from '../world/accounts.js'
 import { Chance } from '../world/chance.js'
 import { planOfDeploys } from '../world/deploys.js'
@@ -10,6 +18,9 @@ import { DRILL_JOBS, JOBS, type Job, type ServicePlan } from './services.js'
 
 /** The fraction of drills without any fault. In these, each call must succeed, however busy its key or lock is. */
 const QUIET_SHARE = 0.1
+/** The fractions of drills with programs that stay at the lower feature level, and that have each heavy strike. */
+const HELD_SHARE = 0.15
+const HEAVY_SHARE = 0.15
 const NEVER_MS = 1e9
 /** The jobs that depend most on sessions, leases and retries get more drills. */
 const DRAWN_JOBS: readonly Job[] = [...JOBS, ...DRILL_JOBS, 'write', 'keys', 'keys', 'keys', 'share', 'share']
@@ -33,7 +44,26 @@ export function planOfDrill(usual: Plan): Plan {
   const [plan, kind] = [withPrograms(usual), drillKindOf(usual.seed)]
   if (kind === 'accounts') return { ...plan, programs: null, secret: planOfAccounts(usual).secret }
   if (kind === 'deploys') return { ...planOfDeploys(plan), programs: null }
-  return kind === 'roll' ? withRollChanges(plan, usual) : plan
+  if (kind === 'roll') return withRollChanges(plan, usual)
+  return kind === 'programs' ? atSomeLevel(withHeavyStrikes(plan)) : plan
+}
+
+/** Holds some parliaments at the lowest feature level that priests serve, which has no tagged writes. */
+function atSomeLevel(plan: Plan): Plan {
+  const isHeld = new Chance(`${plan.seed}`).split('level of a drill').happens(HELD_SHARE)
+  return isHeld ? { ...plan, foundingLevel: LIVE_LEVEL, holdLevel: LIVE_LEVEL, repeaters: [] } : plan
+}
+
+function withHeavyStrikes(plan: Plan): Plan {
+  const { drill, programs } = plan
+  if (!drill?.strikes.length || programs === null) return plan
+  const chance = new Chance(`${plan.seed}`).split('heavy strikes')
+  const heavy = HEAVY_STRIKES.filter(() => chance.happens(HEAVY_SHARE))
+  const strikes = drill.strikes.flatMap((strike) => [strike, ...heavy])
+  const services = programs.services.map((service) =>
+    heavy.includes('client sleeps') ? { ...service, freezeEveryMs: NEVER_MS } : service,
+  )
+  return { ...plan, drill: { ...drill, strikes }, programs: { ...programs, services } }
 }
 
 /** Returns a plan in which the roll changes under a client and the holders of short leases. */

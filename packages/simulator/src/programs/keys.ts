@@ -1,5 +1,5 @@
 import type { Citizen, Lease, TransactRequest, TransactStep, Tx, WriteOptions } from '@paxon/citizen'
-import type { TransactOperation } from '@paxon/law'
+import { COUNTERS_LEVEL, KEPT_LEASE_LEVEL, type TransactOperation, transactionSizeMax } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { difference, type Evaluated, type StoreModel, shown, type Transaction } from '../checkers/store-model.js'
 import type { Chance } from '../world/chance.js'
@@ -25,6 +25,26 @@ export function keys(program: Program, chance: Chance): void {
     void program.repeat(ofNodes, () => registerBriefly(program, ofNodes))
   for (const task of [chance.split(1), chance.split(2)])
     void program.repeat(task, () => writeKey(program, task, program.limits(task), leases.at(task.pick([-1, -1, -2]))))
+  const ofBursts = chance.split('bursts')
+  if (program.scene.habit('is impatient', 0.4)) void program.repeat(ofBursts, () => burst(program, ofBursts))
+}
+
+/** Makes overlapping writes and reads, and gives up many writes in flight, so that unknown outcomes follow each other. */
+function burst(program: Program, chance: Chance): Promise<unknown> {
+  const { scene, citizen, process } = program
+  const one = async () => {
+    await program.wait(chance.between(0, 3 * scene.writeMs))
+    if (program.isEnding) return
+    if (chance.happens(0.4))
+      return await program.call('get', (call) => {
+        call.settlesEarlier = true
+        return citizen.get(KEYS + chance.pick(TEXTS), program.limits(chance))
+      })
+    const patience = new AbortController()
+    process.clock.after(chance.between(0, 1.5 * scene.writeMs), () => patience.abort())
+    return await writeKey(program, chance, { signal: patience.signal })
+  }
+  return Promise.all(Array.from({ length: chance.integer(3, 8) }, one))
 }
 
 /** Takes a lease, relies on it for a while, and ends it. */
@@ -101,7 +121,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
   const leased = lease && { lease: chance.happens(0.5) ? lease : lease.id }
   const lifetime = leased ?? (chance.happens(0.6) ? { ttlMs: ttl() } : {})
   const kept = () => ({
-    ...(leased ?? (chance.happens(0.3) && { keepLease: true })),
+    ...(leased ?? (chance.happens(0.3) && scene.level >= KEPT_LEASE_LEVEL && { keepLease: true })),
     ...(!leased && chance.pick([{}, { ttlMs: ttl() }, { keepTtl: true }])),
   })
   /** Converts between values as they are stored and as these calls take and give them. */
@@ -170,7 +190,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
     },
     () =>
       write(`update ${key}`, (value) => {
-        const keepLease = leased ? undefined : chance.pick([undefined, true, false])
+        const keepLease = leased ? undefined : chance.pick([scene.level < KEPT_LEASE_LEVEL || undefined, true, false])
         const next = { put: key, value, keepTtl: true, keepLease: !leased && keepLease !== false, ...leased }
         return [calls.update(given, () => asGiven(value), { ...options, ...leased, keepLease }), rewrite(() => [next])]
       }),
@@ -228,12 +248,8 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
             const key = anyKey()
             const { value: is = null, version = null } = last.get(key) ?? {}
             const bounds = chance.pick([{ below: bound() }, { above: bound() }, { above: -1e9, below: bound() }])
-            return chance.pick([
-              { key, is },
-              { key, version },
-              { key: counter(), ...bounds },
-              { key: counter(), ...bounds },
-            ])
+            const counts = scene.level < COUNTERS_LEVEL ? [] : [counter(), counter()]
+            return chance.pick([{ key, is }, { key, version }, ...counts.map((key) => ({ key, ...bounds }))])
           }
           const anyStep = (): TransactStep =>
             chance.pick([
@@ -246,7 +262,8 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
             ])
           const some = <T>(most: number, draw: () => T) => Array.from({ length: chance.integer(0, most) }, draw)
           const mark = { put: `${KEYS}last`, value }
-          const large = chance.happens(0.03) ? some(chance.pick([300, 2_000]), anyStep) : []
+          const sizes = [300, 2_000].map((size) => Math.min(size, transactionSizeMax(scene.level) - 20))
+          const large = chance.happens(0.03) ? some(chance.pick(sizes), anyStep) : []
           const request = {
             if: some(2, condition),
             // Incrementing the mark fails, so that the law must undo all earlier steps.

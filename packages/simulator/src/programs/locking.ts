@@ -1,4 +1,4 @@
-import type { HeldLock, HeldLocks, RanOnce } from '@paxon/citizen'
+import type { HeldLock, HeldLocks, Leader, RanOnce } from '@paxon/citizen'
 import type { Chance } from '../world/chance.js'
 import { LibraryLock } from '../world/library-holders.js'
 import { type Call, type Goal, OwnError, type Program } from './program.js'
@@ -19,7 +19,7 @@ const REMEMBER_MS = 3_600_000
 export type Terms = Map<HeldLock, Program>
 
 /** Starts the job that campaigns for leadership with `lead`. Most elected callbacks run until they lose the lock. */
-export function lead(program: Program, chance: Chance, terms: Terms): void {
+export function lead(program: Program, chance: Chance, terms: Terms): Goal | undefined {
   const term = async (call: Call, lock: HeldLock) => {
     terms.set(lock, program)
     const staysOn = program.scene.isCalm || chance.happens(0.7)
@@ -35,6 +35,28 @@ export function lead(program: Program, chance: Chance, terms: Terms): void {
       program.wrong(call, 'it should have gone on')
   }
   void program.repeat(chance, stand, { lasts: true })
+  return program.scene.isDrill ? followLeaders(program, chance.split('leaders')) : undefined
+}
+
+/** Follows the election with `leaders`, which must yield real terms in their order, and the present one in the end. */
+function followLeaders(program: Program, chance: Chance): Goal {
+  let latest: Leader | null = null
+  const follow = async (call: Call) => {
+    let before = 0
+    for await (latest of program.citizen.leaders(OFFICE, program.limits(chance))) {
+      if (latest === null) continue
+      const { token, value } = latest
+      if (token <= before) program.wrong(call, `it yields token ${token} after token ${before}`)
+      before = token
+      program.check(call, (_, store) => {
+        const [holder] = store.lockAfter(token, OFFICE).holders
+        return holder?.token === token && holder.value === value ? null : `decree ${token} has not elected ${value}`
+      })
+    }
+  }
+  void program.repeat(chance, () => program.call('leaders', follow, { lasts: true }), { lasts: true })
+  return async ({ citizen }) =>
+    (await citizen.lockStatus(OFFICE)).holders[0]?.token === latest?.token ? null : 'it follows a former leader'
 }
 
 /** Starts the job that takes several locks at a time, in random order. */

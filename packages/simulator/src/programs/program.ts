@@ -1,7 +1,9 @@
 import type { CallOptions, Citizen, HeldLocks, LastingOptions } from '@paxon/citizen'
+import { LATEST_LEVEL } from '@paxon/law'
 import { isOutage, ParliamentError } from '@paxon/wire'
 import type { Holder, Place, StoreModel } from '../checkers/store-model.js'
 import type { Reliance } from '../checkers/timeline.js'
+import type { Watched } from '../checkers/watches.js'
 import { CLOCK_RATES } from '../faults/plan.js'
 import type { RareCase } from '../rare-cases.js'
 import { Chance } from '../world/chance.js'
@@ -38,6 +40,8 @@ export class Scene {
   readonly additions: Call<number>[] = []
   /** For each call of `freeLock`, whether it names a holder. */
   readonly freed: ((holder: StoreModel['taken'][number]) => boolean)[] = []
+  /** What the programs' own watches were told. */
+  readonly watches: Watched[] = []
   private readonly habits = new Map<string, boolean>()
 
   constructor(world: World, ttlMs: number) {
@@ -48,6 +52,17 @@ export class Scene {
   /** Whether this is a drill, in which programs use more options. */
   get isDrill(): boolean {
     return this.world.plan.drill !== undefined
+  }
+
+  /** The feature level that programs may rely on. */
+  get level(): number {
+    return this.world.plan.holdLevel ?? LATEST_LEVEL
+  }
+
+  /** About how long a write takes if a follower forwards it. */
+  get writeMs(): number {
+    const { links, priests } = this.world.plan
+    return 6 * links.latencyMs + 3 * links.jitterMs + Math.max(...priests.map(({ disk }) => disk.syncMs))
   }
 
   /** Whether the run has no faults and no slow callbacks, so that nothing excuses a call that fails or a lost lock. */
@@ -165,7 +180,7 @@ const SLOW_MS = [10, 6_000] as const
 /** The grace period after its deadline for a call to settle, or to report to `onError` why it waits. */
 const LATE_MS = 1_000
 /** How late the library's timers may be, since they are set in whole milliseconds. */
-const TIMER_MS = 2
+export const TIMER_MS = 2
 
 /** One process of a service, from start to exit. Its jobs make their library calls through it. */
 export class Program extends SimulatedProgram<ServicePlan> {
@@ -296,7 +311,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     during: () => Promise<T>,
   ): Promise<T> {
     // A frozen program cannot notice a loss. Fencing tokens protect its writes.
-    const reliance: Reliance = { signal, isAwake: () => this.process.isUpToDate, last: null }
+    const reliance: Reliance = { signal, isAwake: () => this.process.isAlert, last: null }
     this.check(call, (_, store) => reliance.last && objection(store, reliance.last))
     return this.world.timeline.whileRelying(reliance, during)
   }

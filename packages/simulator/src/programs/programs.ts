@@ -3,6 +3,7 @@ import type { Decree } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { StoreChecker } from '../checkers/store.js'
 import { checkWatches } from '../checkers/watches.js'
+import { Evictions } from '../faults/evictions.js'
 import { CLOCK_RATES, type ProgramStrike } from '../faults/plan.js'
 import type { Chance } from '../world/chance.js'
 import type { PriestHost, World } from '../world/hosts.js'
@@ -12,8 +13,8 @@ import { Consumers } from './consuming.js'
 import { contend } from './contending.js'
 import { keys, LONG_MS } from './keys.js'
 import { lead, locks, NODES, OFFICE, register, runOnce, type Terms } from './locking.js'
-import { ENDS, type Goal, Program, Scene } from './program.js'
-import { history, mirror, past, read } from './reading.js'
+import { ENDS, type Goal, Program, Scene, TIMER_MS } from './program.js'
+import { history, mirror, past, read, watchBriefly } from './reading.js'
 import { Replay } from './replay.js'
 import type { Job, ProgramsPlan, ServicePlan } from './services.js'
 import { share } from './sharing.js'
@@ -32,6 +33,7 @@ const LOOK_MS = 250
 
 /** Starts, ends and checks the programs of a run. Its own citizen is used after the faults. */
 export class Programs extends SimulatedProgram<ProgramPlan> {
+  readonly evictions = new Evictions()
   private readonly scene: Scene
   private readonly services: readonly ServicePlan[]
   private readonly hosts: readonly PriestHost[]
@@ -69,10 +71,13 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   /** Carries out an aimed fault. @param name a program, or for a handover a priest */
   strike(strike: ProgramStrike, name: string, ms: number): void {
     if (strike === 'handover') return void attempt(this.citizen.preside(name, { deadlineMs: Math.ceil(ms) }))
+    if (strike === 'sessions evicted') return this.evictions.evict(this.chance.pick([0, 0, 1, 2]))
     const program = this.started.find(({ plan }) => plan.name === name)
     if (strike === 'client ends') return program?.endEarly()
     if (program === undefined || program.plan.freezeEveryMs === null) return
-    program.process.pause()
+    // The client looks at the wall clock ten times in a TTL, and at least once a second.
+    if (strike === 'client sleeps') program.process.sleep(Math.min(1_000, this.scene.ttlMs / 10) + TIMER_MS)
+    else program.process.pause()
     this.world.scheduler.after(ms, () => program.process.resume())
   }
 
@@ -127,9 +132,11 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     if (job === 'mirror') return mirror(program, chance)
     if (job === 'consume') return this.consumers.consume(program, chance)
     if (job === 'register') return register(program, chance, service.name)
+    if (job === 'watch') watchBriefly(program, chance.split('briefly'))
     if (job === 'watch') return this.watch(service, chance)
-    if (job === 'lead') lead(program, chance, this.terms)
-    else ({ write, history, past, locks, runOnce, keys, share, read, contend })[job](program, chance)
+    if (job === 'lead') return lead(program, chance, this.terms)
+    const others = { write, history, past, locks, runOnce, keys, share, read, contend }
+    others[job](program, chance)
     return undefined
   }
 
@@ -258,7 +265,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     for (const why of [this.consumers.objection(replay), ...this.scene.checks.map((check) => check(replay, store))])
       if (why !== null) verdict.wrong(why)
     leases.check(decrees, level, (lease) => (store.leases.after(lease, lease) ?? 0) > ttlMs)
-    checkWatches([...this.watchers.values()], decrees, level, verdict)
+    checkWatches([...this.watchers.values(), ...this.scene.watches], decrees, level, verdict)
     for (const holder of store.taken)
       if (store.operations.get(holder.decree)?.op !== 'steal' && !freed.some((names) => names(holder)))
         verdict.wrong(`decree ${holder.decree} frees ${holder.lock} of lease ${holder.lease}, which no call has named`)

@@ -1,4 +1,4 @@
-import type { Entry, Got, HistoryReach, KeyChange, Mirror } from '@paxon/citizen'
+import type { Entry, Got, HistoryReach, KeyChange, Mirror, WatchEvent } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { shown as asRead, byName, difference } from '../checkers/store-model.js'
 import type { Chance } from '../world/chance.js'
@@ -50,6 +50,42 @@ export function mirror(program: Program, chance: Chance): Goal {
   }
   void program.repeat(chance, () => program.call(`mirror ${keys.prefix}`, follow, { lasts: true }), { lasts: true })
   return async ({ tag }) => (latest?.get(`${keys.prefix}last`) === tag ? null : 'its mirror is behind')
+}
+
+/**
+ * Starts the job that watches a key or a prefix for a while, and often resumes from the last cursor after a pause. Its
+ * watches share one connection with each other and with the program's calls.
+ */
+export function watchBriefly(program: Program, chance: Chance): void {
+  const { citizen, scene } = program
+  const { histories } = scene.world
+  const watch = (task: Chance) => async (call: Call) => {
+    // No other key begins with one of these keys, so the checker can take it for a prefix.
+    const keys: Keys = task.pick([{ prefix: CELLS }, { prefix: KEYS }, { key: drawCell(task) }, { key: `${KEYS}a` }])
+    const events: WatchEvent[] = []
+    const [lostTo, unreadableTo] = [new Map<WatchEvent, number>(), new Map<WatchEvent, number>()]
+    const prefix = 'key' in keys ? keys.key : keys.prefix
+    scene.watches.push({ name: call.tag, prefix, events, lostTo, unreadableTo, correctedFrom: null, warned: null })
+    program.check(call, (replay) => {
+      const [first] = events
+      if (first?.kind !== 'state' || first.unconfirmed) return null
+      const missed = replay.changesOf(keys).find(({ version }) => version > first.decree && version <= call.after)
+      return missed ? `its first state lacks decree ${missed.version}, which had passed before it began` : null
+    })
+    do {
+      const stop = new AbortController()
+      program.process.clock.after(task.logBetween(5, 1_000), () => stop.abort())
+      for await (const event of citizen.watch(keys, { after: events.at(-1)?.cursor, signal: stop.signal })) {
+        events.push(event)
+        lostTo.set(event, histories.look())
+        unreadableTo.set(event, histories.unreadableTo)
+        if (task.happens(0.1)) await program.wait(task.logBetween(1, 200))
+      }
+      await program.wait(task.logBetween(1, 300))
+    } while (!program.isEnding && !scene.isCalm && task.happens(0.7))
+  }
+  for (const task of [chance.split(1), chance.split(2)])
+    void program.repeat(task, () => program.call('watch', watch(task)))
 }
 
 /** Starts the job that calls `history`, which must return each change in its range once and in order. */

@@ -19,6 +19,21 @@ type Write = (program: Program, chance: Chance, options: WriteOptions, lock: Loc
 /** Starts the job that writes. Two tasks share one citizen, so that their updates contend. */
 export function write(program: Program, chance: Chance): void {
   for (const task of [chance.split(1), chance.split(2)]) void program.repeat(task, () => writeOnce(program, task))
+  if (!program.scene.isDrill || !program.scene.habit('transacts', 0.6)) return
+  for (const task of [chance.split(3), chance.split(4)])
+    void program.repeat(task, () => atomically(program, task, program.limits(task), undefined, CHURNING), {
+      thinkMs: Math.max(20, program.scene.writeMs),
+    })
+}
+
+/** A transaction's keys, and how often it deletes one, only reads, and lets others write between two of its reads. */
+const USUAL = { drawKey: drawCell, deletes: 0.2, onlyReads: 0.2, dawdles: 0 }
+/** Two keys that only transactions write, so that they come and go all the time. */
+const CHURNING = {
+  drawKey: (chance: Chance) => CELLS + chance.pick(['a', 'b']),
+  deletes: 0.6,
+  onlyReads: 0.5,
+  dawdles: 0.7,
 }
 
 /** Makes one randomly chosen write call. */
@@ -100,10 +115,11 @@ function updateOf(key: string, program: Program, chance: Chance, options: WriteO
   })
 }
 
-const atomically: Write = (program, chance, options, lock) => {
-  const reads = Array.from({ length: chance.integer(1, 3) }, () => drawCell(chance))
-  const [put, deleted] = [drawCell(chance), chance.happens(0.2) ? drawCell(chance) : null]
-  const onlyReads = chance.happens(0.2)
+function atomically(program: Program, chance: Chance, options: WriteOptions, lock: Lock | undefined, style = USUAL) {
+  const reads = Array.from({ length: chance.integer(1, 3) }, () => style.drawKey(chance))
+  const [put, deleted] = [style.drawKey(chance), chance.happens(style.deletes) ? style.drawKey(chance) : null]
+  const onlyReads = chance.happens(style.onlyReads)
+  const dawdles = style.dawdles > 0 && chance.happens(style.dawdles)
   // These exceed a transaction's limit on reads and writes at feature level 9, and at level 10.
   const orders =
     program.draws('writes too much', chance) && chance.happens(0.1)
@@ -129,7 +145,10 @@ const atomically: Write = (program, chance, options, lock) => {
     return program.citizen.atomically(async (tx) => {
       const attempt = new Attempt(`${call.tag}-${attempts.length}`, lock)
       attempts.push(attempt)
-      for (const key of reads) await tolerating(catches, () => attempt.get(tx, key))
+      for (const key of reads) {
+        if (dawdles && onlyReads && attempt.reads.size > 0) await program.wait(chance.waitMs(3 * program.scene.writeMs))
+        await tolerating(catches, () => attempt.get(tx, key))
+      }
       if (!onlyReads) {
         if (deleted !== null) await tolerating(catches, () => attempt.delete(tx, deleted))
         await tolerating(catches, () => attempt.put(tx, put))

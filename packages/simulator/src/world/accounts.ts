@@ -2,7 +2,7 @@ import type { AccountAccess, CallOptions } from '@paxon/citizen'
 import { DISOWNING_LEVEL, endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
 import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.js'
 import { difference } from '../checkers/store-model.js'
-import type { Plan } from '../faults/plan.js'
+import { CLOCK_RATES, type Plan } from '../faults/plan.js'
 import { planOfPrograms } from '../programs/plan.js'
 import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
@@ -62,6 +62,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
   private readonly clients: TeamClient[] = []
   /** The secret and prefix with which each key was put. */
   private readonly puts = new Map<string, UsedAccess>()
+  private readonly ofRotations = this.chance.split('rotations')
   private count = 0
 
   constructor(world: World, hosts: readonly PriestHost[], chance: Chance) {
@@ -135,7 +136,8 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
     if (step === 'rotate') {
       this.handOut(team, await accounts.rotate(name, options))
       await this.wait(this.chance.waitMs(200))
-      const { decree } = await accounts.finishRotation(name, { ...options, force: true })
+      const unused = this.world.plan.drill === undefined ? null : await this.finishIfUnused(team)
+      const { decree } = unused ?? (await accounts.finishRotation(name, { ...options, force: true }))
       return this.ended(secrets.slice(0, -1), decree)
     }
     if (step === 'limit') {
@@ -155,6 +157,26 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
     const added = await accounts.add(name, { write }, options)
     this.handOut(team, added)
     return added.decree
+  }
+
+  /** Lets the clients of the older secrets make a last call, and tries to revoke those secrets as unused. */
+  private async finishIfUnused(team: Team): Promise<{ readonly decree: number } | null> {
+    const { ofRotations: chance, world, citizen } = this
+    const older = team.secrets.slice(0, -1)
+    const users = this.clients.filter(({ secretName }) => older.includes(secretName))
+    for (const client of users) client.call()
+    await this.wait(chance.logBetween(10, 100))
+    for (const client of users) client.end()
+    const unusedForMs = chance.integer(50, 400)
+    for (let tries = 0; tries < 3; tries++) {
+      await this.wait(chance.between(0, unusedForMs))
+      const askedAt = world.scheduler.now
+      const finished = await attempt(citizen.accounts.finishRotation(team.name, { deadlineMs: CALL_MS, unusedForMs }))
+      if (finished === null) continue
+      this.checker.unused(older, world.scheduler.now - unusedForMs / CLOCK_RATES[1], askedAt)
+      return finished
+    }
+    return null
   }
 
   private ended(secretsOrPrefixes: readonly string[], decree: number): number {
@@ -200,6 +222,7 @@ interface ClientSite {
 class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientSite }> {
   private lease: number | null = null
   private calls = 0
+  readonly secretName = this.plan.site.name
 
   override begin(): void {
     // Most clients do not watch. A priest with a watcher learns each decree immediately, and this test needs priests
@@ -304,11 +327,12 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
     const { checker, name: secret } = this.plan.site
     const { trace, scheduler, reached } = this.world
     const beganLater = needsMajority && checker.hasEnded({ secret, prefix })
-    const wipedAt = this.wipedAt
+    const [wipedAt, beganAt] = [this.wipedAt, scheduler.now]
     if (beganLater) reached.add('an account is used after its access has ended')
     const result = await call
     // A priest that got its disk after the revocation must not admit the access while it replays older decrees.
     const isAtNewDisk = wipedAt !== null && wipedAt === this.wipedAt && checker.hasEnded({ secret, prefix }, wipedAt)
+    checker.called(secret, beganAt, scheduler.now)
     trace.add(result.decree)
     trace.log(scheduler.now, this.plan.name, `${what} with ${secret} → ${result.decree}`)
     checker.used({ secret, prefix }, what, result.decree, beganLater || isAtNewDisk)

@@ -154,6 +154,6 @@ export class LibraryLock implements OwnLease {
    * tokens protect its writes in that case.
    */
   get isSafe(): boolean {
-    return !this.isReleased && !this.held.signal.aborted && this.process.isUpToDate
+    return !this.isReleased && !this.held.signal.aborted && this.process.isAlert
   }
 }

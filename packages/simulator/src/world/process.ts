@@ -38,6 +38,10 @@ export class SimulatedProcess {
   private callsLeft = Number.POSITIVE_INFINITY
   private onKilled: () => void = () => {}
   private readonly processor: Processor | null
+  /** How far the wall clock is ahead of the monotonic one, which stands still while the machine sleeps. */
+  private sleptMs = 0
+  /** The reading of the monotonic clock by which the process must have noticed its last sleep. */
+  private drowsyUntil = 0
 
   /**
    * @param rate the clock's speed relative to virtual time
@@ -53,7 +57,7 @@ export class SimulatedProcess {
   }
 
   readonly clock: Clock = {
-    wallNow: () => this.clock.now(),
+    wallNow: () => this.clock.now() + this.sleptMs,
     now: () => this.pace.shown + (this.scheduler.now - this.pace.since) * this.pace.rate,
     after: (ms, call) => {
       let isCancelled = false
@@ -64,10 +68,11 @@ export class SimulatedProcess {
           if (!isCancelled) call()
         })
       }
-      let cancel = this.scheduler.after(this.virtualMs(ms), fire)
+      const fireAfter = (ms: number) => (this.isAsleep ? () => {} : this.scheduler.after(this.virtualMs(ms), fire))
+      let cancel = fireAfter(ms)
       const reschedule = () => {
         cancel()
-        cancel = this.scheduler.after(this.virtualMs(Math.max(0, dueAt - this.clock.now())), fire)
+        cancel = fireAfter(Math.max(0, dueAt - this.clock.now()))
       }
       this.timers.add(reschedule)
       return () => {
@@ -103,6 +108,15 @@ export class SimulatedProcess {
   /** Whether the process is running and has no queued calls. */
   get isUpToDate(): boolean {
     return this.state === 'running' && this.waiting.length === 0
+  }
+
+  /** Whether the process is up to date, and has had the time to notice what it missed in its last sleep. */
+  get isAlert(): boolean {
+    return this.isUpToDate && this.clock.now() >= this.drowsyUntil
+  }
+
+  private get isAsleep(): boolean {
+    return this.pace.rate === 0
   }
 
   /** Runs `call`, or queues it if the process is paused or busy. @param bytes the input size, which costs CPU time */
@@ -147,9 +161,24 @@ export class SimulatedProcess {
     if (this.state === 'running') this.state = 'paused'
   }
 
+  /**
+   * Like a machine that is suspended until {@link resume}: nothing runs, and its timers and monotonic clock stand still.
+   * @param drowsyMs how long the process may take to notice that, once it has woken
+   */
+  sleep(drowsyMs: number): void {
+    if (this.state !== 'running') return
+    this.pause()
+    this.scaleClock(0)
+    this.drowsyUntil = this.clock.now() + drowsyMs
+  }
+
   /** Like SIGCONT: the queued calls now run one at a time, and new calls queue behind them. */
   resume(): void {
     if (this.state !== 'paused') return
+    if (this.isAsleep) {
+      this.sleptMs += (this.scheduler.now - this.pace.since) * this.usualRate
+      this.scaleClock(1)
+    }
     this.state = 'running'
     this.catchUp()
   }
