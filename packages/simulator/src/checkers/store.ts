@@ -39,6 +39,8 @@ export class StoreChecker {
   private changes: readonly Change[] = []
   /** The decree of each write, by session and number. */
   private readonly written = new Map<string, number>()
+  /** By session, the highest number that any of its decrees has acknowledged. */
+  private readonly acked = new Map<number, number>()
   /** By decree, when the first attempt of its write arrived. */
   private readonly askedAt = new Map<number, number>()
   /** The least remaining time that each TTL has shown. */
@@ -85,6 +87,8 @@ export class StoreChecker {
       if (envelope?.kind === 'presides' || envelope?.kind === 'expire' || envelope?.kind === 'sweep')
         this.named(number, envelope.ballot)
       if (envelope?.kind === 'sweep' && this.hasTakenEffect) this.swept(number, envelope)
+      if (envelope?.kind === 'decree')
+        this.acked.set(envelope.session, Math.max(envelope.acked, this.acked.get(envelope.session) ?? 0))
       if (envelope?.kind === 'decree' && outcome.kind === 'answered' && outcome.number === number)
         this.applied(number, envelope, outcome.bytes)
       this.compareChanges(number)
@@ -94,7 +98,8 @@ export class StoreChecker {
   }
 
   private applied(number: number, write: DecreeEnvelope, bytes: Uint8Array): void {
-    const { session, acked, body } = write
+    const { session, body } = write
+    const acked = this.acked.get(session) ?? 0
     this.written.set(idOf(write), number)
     this.askedAt.set(number, this.timeline.attemptsOf(write)[0]?.arrivedAt ?? 0)
     const operation = readOperation(body, this.executor.level)
