@@ -138,6 +138,27 @@ alpha syncs
     expect(chamber.law('delta')).toEqual(['olive-day'])
   })
 
+  test('it resigns too if the losing decree is one that it has taken over', () => {
+    const chamber = new CoreParliament({ priests: 5, silent: true })
+    chamber.install('gamma', ['alpha', 'beta', 'delta', 'epsilon'])
+    chamber.settleAll()
+    chamber.petition('gamma', 'x')
+    chamber.settle('gamma')
+    chamber.drop('gamma', null)
+    chamber.wait(4 * chamber.timing.electionMs)
+    chamber.preside('alpha', ['gamma', 'delta'])
+    chamber.settle('alpha')
+    // Beta's majority has no vote for x, so it passes its olive-day as decree 2.
+    chamber.install('beta', ['delta', 'epsilon'])
+    chamber.forge('beta', 'alpha', { type: 'Page', from: 2, decrees: [new Uint8Array()], passedTo: 2 })
+    chamber.deliver('beta', 'alpha', 'Page')
+    expect([chamber.law('beta'), chamber.core('alpha').passedTo]).toEqual([['olive-day', 'olive-day'], 2])
+    expect(chamber.core('alpha').presides).toBe(false)
+    chamber.deliverAll('alpha', 'gamma', 'BeginBallot')
+    chamber.settle('gamma')
+    expect(chamber.law('gamma')).not.toContain('x')
+  })
+
   test('it also resigns when it learns of a decree above all that it has proposed', () => {
     const chamber = new CoreParliament({ priests: 5 })
     const transcript = chamber.transcriptOf(() => {
