@@ -37,7 +37,10 @@ type NameChange =
  */
 export class SimulatedDisk implements Disk {
   bootId = 'boot-1'
-  /** Whether a write of more than one sector may be partial, as write(2) allows. */
+  /**
+   * Whether a write of more than one sector may be partial, as write(2) allows. Its first sector is stored whole, even
+   * if the write reports less: a kernel stops a write only between its pages, so a kill never leaves half a seal.
+   */
   shortWrites = false
   /** The limit on the total size of all files. */
   capacityBytes = Number.POSITIVE_INFINITY
@@ -318,7 +321,7 @@ export class SimulatedDisk implements Disk {
         const length = isShort ? 1 + Math.floor(this.random() * bytes.length) : bytes.length
         if (this.usedBytes + offset + length - file.size > this.capacityBytes)
           throw failure('ENOSPC', 'the disk is full')
-        file.write(bytes.subarray(0, length), offset)
+        file.write(bytes.subarray(0, Math.max(length, SECTOR_BYTES)), offset)
         return length
       },
       sync: (done) => {

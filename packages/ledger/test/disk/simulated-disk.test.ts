@@ -142,3 +142,11 @@ test('a folder is renamed with all that is in it, at once, and durably once the 
   expect(new Set(found(true))).toEqual(new Set(['old,two']))
   expect(new Set(found(false))).toEqual(new Set(['old,two', 'new,two']))
 })
+
+test('a short write stores its first sector whole, so that a kill leaves no half of a seal', () => {
+  const disk = new SimulatedDisk({ random: () => 0, later: new Queue().later })
+  disk.shortWrites = true
+  expect(disk.create('x/one').write(new Uint8Array(1024).fill(1), 0)).toBe(1)
+  disk.kill()
+  expect(disk.size('x/one')).toBe(512)
+})
