@@ -36,7 +36,7 @@ export class MemoryDoors {
       const head = { status: 0, headers: {} as Record<string, string> }
       const parts: Buffer[] = []
       const exchange = {
-        ...{ connection, method, target, isOriginAllowed: true, onceDrained() {} },
+        ...{ connection, method, target, isOriginAllowed: true, hasChunks: true, onceDrained() {} },
         header: (name: string) => sent[name],
         read(onPart: (part: Uint8Array) => void, onEnd: () => void) {
           onPart(bytes)

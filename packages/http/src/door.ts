@@ -90,6 +90,7 @@ export class Door implements HttpDoor {
       callers: new Callers(limits, this.limited),
       shares: new Shares(host, limits),
       bodyMs: limits.bodyMs,
+      wholeListBytesMax: limits.wholeListBytesMax,
       deadlineMs: limits.turnMs,
       answers,
     }

@@ -11,6 +11,8 @@ export const HTTP_LIMITS = {
   bodiesBytesMax: 32 * MIB,
   /** Total response bytes that callers have not read yet. */
   unreadBytesMax: 64 * MIB,
+  /** The size of a list of locks for a caller with HTTP/1.0, which is held until it is whole. It counts as unread. */
+  wholeListBytesMax: 16 * MIB,
   /** The default request deadline, as in the client library. */
   turnMs: 10_000,
   /** Concurrent `/v1/history` requests. Each buffers up to 2 MiB of changes for a slow reader. */

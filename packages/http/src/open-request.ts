@@ -29,6 +29,7 @@ export interface RequestContext {
   readonly callers: Callers
   readonly shares: Shares
   readonly bodyMs: number
+  readonly wholeListBytesMax: number
   /** The default deadline of a call. */
   readonly deadlineMs: number
   /** Response counts by HTTP status. */
@@ -54,7 +55,7 @@ export class OpenRequest {
   private stopping: AbortController | null = null
   private isGone = false
   private isStream = false
-  /** The start of an unfinished response line. */
+  /** The start of an unfinished response line, or all lines so far if no stream has begun. */
   private held: Buffer[] = []
   /** Stops reading the body and cancels its timer. */
   private stopReading: (why: ParliamentError) => void = () => {}
@@ -229,10 +230,10 @@ export class OpenRequest {
   }
 
   /** Sends a complete response. @param headers alternating names and values */
-  answer(status: number, type: string, text: string, headers: readonly string[] = []): void {
+  answer(status: number, type: string, text: Buffer | string, headers: readonly string[] = []): void {
     if (this.isGone) return
     const { exchange, caller } = this
-    const body = bytesIfLong(text)
+    const body = typeof text === 'string' ? bytesIfLong(text) : text
     const closes = this.isBodyUnread || this.isEarly || caller.admitted === null
     this.writtenBytes = Buffer.byteLength(body)
     caller.answerBytes = this.writtenBytes
@@ -273,14 +274,16 @@ export class OpenRequest {
   }
 
   /**
-   * Writes the lines that `text` completes, and holds back the rest, since an error must start on its own line.
+   * Writes the lines that `text` completes, and holds back the rest, since an error must start on its own line. If no
+   * stream has begun, it holds all until {@link endText}.
    * @returns as {@link writeLine}
+   * @throws ParliamentError TOO_LARGE
    */
   writeText(text: string): boolean {
     if (this.isGone) return true
     this.writtenBytes += text.length
-    this.caller.record?.sent(text.length)
-    const end = text.lastIndexOf('\n') + 1
+    if (this.isStream) this.caller.record?.sent(text.length)
+    const end = this.isStream ? text.lastIndexOf('\n') + 1 : 0
     let hasRoom = true
     if (end > 0)
       for (const part of [...this.takeHeld(), Buffer.from(text.slice(0, end))]) hasRoom = this.exchange.write(part)
@@ -288,7 +291,15 @@ export class OpenRequest {
     this.held.push(rest)
     this.caller.heldBytes += rest.length
     this.countSoon()
-    return hasRoom
+    const { wholeListBytesMax: max } = this.context
+    if (this.isStream || this.caller.heldBytes <= max) return hasRoom
+    throw new ParliamentError('TOO_LARGE', `The list has over ${max} bytes: use HTTP/1.1, or a longer prefix.`)
+  }
+
+  /** Ends the stream of {@link writeText}, or sends all its lines as one response with a length. */
+  endText(): void {
+    if (this.isStream) this.endStream()
+    else this.answer(200, LINES_TYPE, Buffer.concat(this.takeHeld()))
   }
 
   private takeHeld(): Buffer[] {

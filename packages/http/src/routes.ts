@@ -1,3 +1,4 @@
+/// <reference lib="es2024.string" />
 import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
 import { definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
@@ -20,6 +21,7 @@ export const GET_HEADERS = {
   lease: 'paxon-lease',
 } as const
 const GET_FIELDS = Object.entries(GET_HEADERS)
+const NOT_UTF8 = 'The value has half of a character (a lone surrogate), which UTF-8 cannot encode: use POST /v1/get.'
 
 /**
  * Makes a read with `atLeast` abort when its caller disconnects. Such a read may wait until its deadline, and abandoned
@@ -59,7 +61,8 @@ const OF_KEYS: readonly Route[] = [
       }
       if (got.version === null) request.answer(404, TEXT_TYPE, '', headers)
       else if (condition !== null && isUnmodified(condition, got.version)) request.answer(304, TEXT_TYPE, '', headers)
-      else request.answer(200, TEXT_TYPE, got.value ?? '', headers)
+      else if (request.isHead || got.value?.isWellFormed()) request.answer(200, TEXT_TYPE, got.value ?? '', headers)
+      else throw new HttpError(406, 'BAD_REQUEST', NOT_UTF8)
     },
   ),
   byUrl(

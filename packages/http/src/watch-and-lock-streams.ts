@@ -206,7 +206,8 @@ type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
 
 /**
  * Streams one line per lock. The first page is read before the status is sent, since it may fail. While waiting for the
- * reader, no page is retained, only off-heap bytes that count towards `unreadBytesMax`.
+ * reader, no page is retained, only off-heap bytes that count towards `unreadBytesMax`. No line marks the end of the
+ * list, so a caller without chunks gets it whole, with a length.
  */
 export async function writeLocks(
   request: OpenRequest,
@@ -217,7 +218,7 @@ export async function writeLocks(
   let open: { readonly name: string; hasWaiters: boolean } | null = null
   const endOfLine = () => (open === null ? '' : open.hasWaiters ? ']}\n' : '],"waiting":[]}\n')
   const write = (places: Awaited<ReturnType<LockPages['next']>>) => {
-    if (open === null) request.beginStream(false)
+    if (open === null && (request.exchange.hasChunks || request.isHead)) request.beginStream(false)
     let text = ''
     for (const [name, place] of places) {
       let before = ','
@@ -237,7 +238,7 @@ export async function writeLocks(
   do {
     if (!(await request.inTurn('page', { deadlineMs }, () => pages.next().then(write)))) await request.drained()
   } while (pages.hasMore && !request.isHead)
-  request.endStream()
+  request.endText()
 }
 
 /**

@@ -30,10 +30,22 @@ test('the value of a key is the body of PUT and GET, and a missing key is 404', 
 test.each([
   ['empty', ''],
   ['with a byte order mark and line ends', '\uFEFFa\r\nb\n'],
+  ['an emoji and U+FFFD', '😀\uFFFD'],
   ['of the largest size', 'é'.repeat(VALUE_BYTES_MAX / 2)],
 ])('a value that is %s comes back as it was', async (_, body) => {
   expect(await island.ask('/v1/keys/exact', { method: 'PUT', body })).toMatchObject({ status: 200 })
   expect((await island.ask('/v1/keys/exact')).text === body).toBe(true)
+})
+
+test('a value with half of a character is refused as text, and comes back as JSON', async () => {
+  const value = 'cut 😀'.slice(0, -1)
+  const { version } = await island.call('put', { key: 'half', value })
+  expect(await island.ask('/v1/keys/half')).toMatchObject(refused(406, 'BAD_REQUEST', /POST \/v1\/get/))
+  expect(await island.call('get', { key: 'half' })).toMatchObject({ value })
+  // These two answers have no body, so nothing in them is wrong.
+  expect(await island.ask('/v1/keys/half', { method: 'HEAD' })).toMatchObject({ status: 200 })
+  const headers = { 'if-none-match': `"${version}"` }
+  expect(await island.ask('/v1/keys/half', { headers })).toMatchObject({ status: 304 })
 })
 
 test('the largest value fits into JSON that is all ASCII, as Python writes it', async () => {

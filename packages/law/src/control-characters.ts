@@ -3,13 +3,13 @@ import { base64, decodeUtf8 } from './encoding.js'
 /** Formats clients' bytes and strings for display. The content is untrusted, since any client can choose it. */
 
 /**
- * Matches line breaks, terminal control codes, invisible characters, and those that change the text direction. Two
- * cases are not matched, because emoji and scripts such as Persian need them: a variation selector after a pictograph
- * or in a keycap, and a joiner between visible non-ASCII characters. A flag such as Scotland's is made of invisible
- * tags, so it is matched as a whole, and kept.
+ * Matches line breaks, terminal control codes, lone surrogates, invisible characters, and those that change the text
+ * direction. Two cases are not matched, because emoji and scripts such as Persian need them: a variation selector after
+ * a pictograph or in a keycap, and a joiner between visible non-ASCII characters. A flag such as Scotland's is made of
+ * invisible tags, so it is matched as a whole, and kept.
  */
 const HIDDEN =
-  /\u{1F3F4}\u{E0067}\u{E0062}[\u{E0061}-\u{E007A}]{3}\u{E007F}|[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F]|[\d#*]\uFE0F(?=\u20E3))(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
+  /\u{1F3F4}\u{E0067}\u{E0062}[\u{E0061}-\u{E007A}]{3}\u{E007F}|[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F]|[\d#*]\uFE0F(?=\u20E3))(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
 
 /** Escapes a character as JSON does, with a surrogate pair above U+FFFF, so that escaped JSON keeps its value. */
 const escaped = (character: string): string =>

@@ -5,7 +5,7 @@ const BIDIRECTIONAL = [0x61c, 0x200e, 0x200f, ...range(0x202a, 0x202e), ...range
 const INVISIBLE = [0xad, 0x34f, ...range(0x200b, 0x200d), 0x2060, 0x3164, 0xfe0f, 0xfeff, 0xe0041, 0xe0100]
 
 test('characters that turn a text around or cannot be seen are escaped, and JSON stays the same value', () => {
-  for (const code of [0x1b, 0x9b, 0x2028, ...BIDIRECTIONAL, ...INVISIBLE]) {
+  for (const code of [0x1b, 0x9b, 0x2028, 0xd83d, 0xde00, ...BIDIRECTIONAL, ...INVISIBLE]) {
     const text = `a${String.fromCodePoint(code)}b`
     expect(withoutControls(text)).toMatch(/^a(?:\\u[0-9a-f]{4}){1,2}b$/)
     expect(JSON.parse(withoutControls(JSON.stringify(text)))).toBe(text)

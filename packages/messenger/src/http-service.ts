@@ -34,6 +34,8 @@ export interface HttpExchange {
   readonly target: string
   /** False for a web page whose origin is not among the allowed ones. */
   readonly isOriginAllowed: boolean
+  /** False before HTTP/1.1. A response without a length then ends with its connection, so a cut one looks whole. */
+  readonly hasChunks: boolean
   /**
    * Returns a request header. For `host`, a host in an absolute request URL takes precedence.
    *

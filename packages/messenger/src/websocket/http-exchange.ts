@@ -125,6 +125,10 @@ class NodeExchange implements HttpExchange {
     this.response = response
   }
 
+  get hasChunks(): boolean {
+    return this.request.httpVersion === '1.1'
+  }
+
   header(name: string): string | undefined {
     const { url = '', headers } = this.request
     const value = (name === 'host' ? AUTHORITY.exec(url)?.[1] : undefined) ?? headers[name]

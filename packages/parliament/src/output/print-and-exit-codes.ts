@@ -1,6 +1,7 @@
+/// <reference lib="es2024.string" />
 import { fsyncSync, writeSync } from 'node:fs'
 import { jsonLine, ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
-import { type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
+import { badRequest, type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
 import { runningCommand } from '../running-command.js'
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
@@ -146,13 +147,18 @@ export function print(json: boolean, result: object, line: string): void {
 const forReader = ({ isTTY }: { readonly isTTY?: boolean }, text: string): string =>
   isTTY === true ? withoutControls(text, '\t\n') : text
 
-/** Formats a key or value for display. On a terminal, newlines and other control characters are escaped. */
-export const shown = (text: string): string => (process.stdout.isTTY ? withoutControls(text) : text)
+/** Formats a key or value for display. It is escaped on a terminal, and wherever UTF-8 could not encode it. */
+export const shown = (text: string): string =>
+  process.stdout.isTTY || !text.isWellFormed() ? withoutControls(text) : text
 
-/** Prints a bare value byte for byte, or on a terminal with control characters escaped and a newline. */
+/**
+ * Prints a bare value byte for byte, or on a terminal with control characters escaped and a newline.
+ * @throws ParliamentError BAD_REQUEST if UTF-8 cannot encode it
+ */
 export function printValue(value: string): void {
   if (process.stdout.isTTY) print(false, {}, value)
-  else process.stdout.write(value)
+  else if (value.isWellFormed()) process.stdout.write(value)
+  else throw badRequest('The value has half of a character (a lone surrogate), which UTF-8 cannot encode: use --json.')
 }
 
 /** Prints a custom law's answer: bare, like {@link printValue}, or inside `result` with `--json`. */

@@ -29,6 +29,21 @@ test('a value comes out as it was put in, byte for byte, and nothing else is pri
   expect(Object.keys(got ?? {})).toEqual(Object.keys(inquired ?? {}))
 })
 
+test('a value with half of a character is refused or escaped, since it has no bytes in UTF-8', async () => {
+  const value = 'cut 😀'.slice(0, -1)
+  const citizen = new Citizen({ at: `${at[1]}` })
+  await citizen.put('half', value).finally(() => citizen.close())
+  const [bare, inquired, listed, [got]] = await Promise.all([
+    run('get', 'half'),
+    run('inquire', 'half'),
+    run('list', 'half'),
+    terminal.json(['get', 'half', ...at]),
+  ])
+  expect(bare).toEqual({ code: 1, stdout: '', stderr: expect.stringContaining('--json') })
+  for (const { stdout } of [inquired, listed]) expect(stdout).toContain('cut \\ud83d')
+  expect(got).toMatchObject({ value })
+})
+
 test('the exit code tells an absent key, a condition that did not hold, and no answer from each other', async () => {
   const silent = { stdout: '', stderr: '' }
   expect(await run('get', 'lock')).toEqual({ code: 4, ...silent })
