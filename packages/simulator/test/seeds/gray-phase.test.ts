@@ -69,6 +69,13 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
   expect(await simulate({ seed: 92_000_649 })).toMatchObject({ why: null, plan })
 })
 
+test.each([
+  ['is beginning a page when a proposal arrives', 1_600_000_097, ['isolated', 'paused']],
+  ['is needed since a quick priest has just died', 1_600_000_144, ['out of disk space', 'isolated again and again']],
+])('a president waits for the vote of a slow disk that %s', async (_, seed, faults) => {
+  expect(await simulate({ seed })).toMatchObject({ why: null, plan: { gray: { faults } } })
+})
+
 test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
   const plan = { alpha: 1, gray: { faults: ['isolated'], strikesPresident: false } }
   // With alpha 1, the four slow syncs of a new page would use up the allowed pause.

@@ -70,9 +70,10 @@ export interface Standing {
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
   const { canBeRelieved, usualSyncMs, paceMs, othersPaceMs } = standing
-  // A candidate allows for twice as many fsyncs as a president. Before its first vote, a slow priest may have to write
-  // missing decrees and start a ledger file. Giving up would not help: the next candidate would face the same delay.
-  if (presidedMs === null) return waitedMs >= patienceMs(electionMs, 2 * paceMs) ? 'its ballot was not answered' : null
+  // Allow for twice the usual fsyncs. Before it votes, a slow priest may have to write missing decrees, or start a
+  // ledger file, which takes up to four. Giving up would not help: the next ballot would face the same delay.
+  const isOverdue = waitedMs >= patienceMs(electionMs, 2 * paceMs)
+  if (presidedMs === null) return isOverdue ? 'its ballot was not answered' : null
   // Give a new president one election timeout to hear from the others.
   const isSettled = presidedMs >= electionMs
   // Resign over a stalled local fsync only once it has taken longer than an election would: two of the others' fsyncs.
@@ -81,7 +82,7 @@ export function whyResign(standing: Standing): ResignReason | null {
     isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
-  if (waitedMs >= patienceMs(electionMs, paceMs)) return 'decrees are under way and none passes'
+  if (isOverdue) return 'decrees are under way and none passes'
   // If every majority that we reach includes a stalled disk, resign early only if a follower may reach healthy disks
   // that we cannot. Otherwise wait long: each successor would need the same slow disk and resign too, so nothing would
   // pass.

@@ -202,6 +202,28 @@ alpha's clock ticks
     expect(chamber.presidents()).toEqual([])
   })
 
+  test.each([
+    ['it does', 12, []],
+    ['it has died', 6, ['alpha']],
+  ])(
+    'beside a slow disk, a quick priest sets the timeout of a vote only if it still answers: %s',
+    (_, beats, presidents) => {
+      const chamber = new CoreParliament({ silent: true })
+      chamber.install('alpha', ['beta', 'gamma'])
+      chamber.petition('alpha', 'x')
+      for (let i = 0; i < 12; i++) {
+        chamber.wait(50)
+        chamber.tick('alpha')
+        chamber.tick('beta', { stalledMs: 300 + 50 * i })
+        for (const name of i < beats ? ['beta', 'gamma'] : ['beta']) {
+          chamber.deliverAll('alpha', name, 'Beat')
+          chamber.deliverAll(name, 'alpha', 'BeatAnswer')
+        }
+      }
+      expect(chamber.presidents()).toEqual(presidents)
+    },
+  )
+
   test('a president that took long to catch up has an election time for its first beats to be answered', () => {
     const chamber = new CoreParliament({ silent: true })
     chamber.preside('alpha', ['beta'])

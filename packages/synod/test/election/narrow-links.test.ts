@@ -43,6 +43,6 @@ test.each<[string, boolean, (proposedAt: number, now: number) => number | null]>
       chamber.deliverAll(name, 'alpha')
     }
   }
-  expect(presidesAfter(chamber, 1_500, answer)).toBe(isHeld)
+  expect(presidesAfter(chamber, 2_700, answer)).toBe(isHeld)
   expect(presidesAfter(chamber, 500, answer)).toBe(false)
 })

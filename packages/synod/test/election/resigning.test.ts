@@ -25,7 +25,7 @@ test.each<[Partial<Standing>, keyof Standing, number, string]>([
   [{ presidedMs: null, hasMajority: false, paceMs: 400 }, 'waitedMs', 3_000, UNANSWERED],
   [{}, 'waitedMs', 600, STUCK],
   [{ electionMs: 1_200 }, 'waitedMs', 1_200, STUCK],
-  [{ paceMs: 400 }, 'waitedMs', 1_800, STUCK],
+  [{ paceMs: 400 }, 'waitedMs', 3_000, STUCK],
   [{ paceMs: 60_000 }, 'waitedMs', 9_600, STUCK],
   [{}, 'lateMs', 600, STALLED],
   [{}, 'stalledMs', 600, STALLED],
