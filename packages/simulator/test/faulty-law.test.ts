@@ -35,6 +35,15 @@ test('a call that begins after the priest has noticed is not excused', () => {
   expect([before, read(CORRUPTED)].map((call) => faulty.mayHaveAnswered(call))).toEqual([true, false])
 })
 
+test.each([
+  [['stateEnded', 'noticed'], true],
+  [['noticed', 'stateEnded'], false],
+] as const)('after %j, the wrong state has ended unnoticed: %p', (events, isUnnoticed) => {
+  const { faulty } = corruptedLaw()
+  for (const event of events) faulty[event]()
+  expect(faulty.hasEndedUnnoticed).toBe(isUnnoticed)
+})
+
 test('a call is not excused once a put has overwritten the wrong value', () => {
   const { faulty, read } = corruptedLaw()
   expect(faulty.mayHaveAnswered(read({ decree: 4, value: 'bb', version: 4 }))).toBe(false)

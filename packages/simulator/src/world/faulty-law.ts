@@ -29,6 +29,8 @@ export class FaultyLaw {
   key: string | null = null
   /** Whether the priest has noticed a fault, and has begun to rebuild its law. */
   isNoticed = false
+  /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
+  hasEndedUnnoticed = false
   readonly plan: LawErrorPlan
   private readonly calls: readonly Call[]
   private readonly log: (text: string) => void
@@ -63,11 +65,6 @@ export class FaultyLaw {
     return this.hasErred && this.callsAtEnd === null
   }
 
-  /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
-  get hasEndedUnnoticed(): boolean {
-    return this.callsAtEnd !== null && !this.isNoticed
-  }
-
   /** Records that the priest has noticed a fault of its law. */
   noticed(): void {
     this.isNoticed = true
@@ -76,7 +73,9 @@ export class FaultyLaw {
 
   /** Records that the priest has dropped its state. */
   stateEnded(): void {
-    if (this.hasErred) this.callsAtEnd ??= this.calls.length
+    if (!this.hasWrongState) return
+    this.callsAtEnd = this.calls.length
+    this.hasEndedUnnoticed = !this.isNoticed
   }
 
   /** Records a frame that any priest sends to a client. */

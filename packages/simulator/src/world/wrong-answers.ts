@@ -5,9 +5,9 @@ import type { PriestHost, World } from './hosts.js'
 const OVERRULING_MS = 15_000
 
 /**
- * Acts as the operator after a priest was killed with a wrong state. Peers that were killed with it cannot tell that
- * from an edit of the law, so they halt. If no majority is left to overrule the wrong answers, the operator
- * gives those up, as the priests' message advises.
+ * Acts as the operator after a priest was killed with a wrong state. Peers that have only just started cannot tell that
+ * from an edit of the law, so they halt. If no majority is left to overrule the wrong answers, the operator gives those
+ * up, as the priests' message advises.
  */
 export async function giveUpWrongAnswers({ faultyLaw, scheduler, verdict }: World, hosts: readonly PriestHost[]) {
   if (!faultyLaw?.hasEndedUnnoticed) return

@@ -43,6 +43,12 @@ test('the operator loses no priest for good that may be needed to outvote a wron
   expect(await simulate({ seed: 91_001_130 })).toMatchObject({ ending: 'clean', plan })
 })
 
+test('the operator gives up wrong answers that halt all priests, also if their priest notices after its restart', async () => {
+  const lines: string[] = []
+  expect((await simulate({ seed: 1_600_000_046, onLine: (line) => lines.push(line) })).why).toBeNull()
+  expect(lines.join('\n')).toMatch(/stop in a write: gamma.*alpha +halts.*gamma +rebuilds.*beta +halts/s)
+})
+
 test('priests that have lost their ledgers are readmitted during a dispute that only they can end', async () => {
   // Two of five priests are wiped at once, and stay down until the faults end. One of the other three laws goes wrong.
   const changePlan = (plan: Plan): Plan => ({
