@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { askClients, Citizen } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { HttpIsland } from '../../../testing/http/http-island.js'
 
@@ -55,4 +55,20 @@ test('a list that is too large to be held is refused, and HTTP/1.1 streams it', 
   expect([status, JSON.parse(body).error.message]).toEqual([413, expect.stringContaining('HTTP/1.1')])
   const { headers, text } = await island.ask('/v1/locks?prefix=m')
   expect([headers.get('transfer-encoding'), text.split('\n').length]).toEqual(['chunked', LOCKS + 201])
+})
+
+test('a whole list counts once among the bytes that were sent to its caller', async () => {
+  const raw = await island.raw('GET /v1/locks?prefix=many/77 HTTP/1.0\r\nhost: localhost\r\nuser-agent: old\r\n\r\n')
+  const length = Number(/content-length: (\d+)/.exec(await raw.closed())?.[1])
+  const { clients } = await askClients(new Map([['alpha', island.citizen()]]), {})
+  expect(clients.find(({ name }) => name === 'old')?.total.sentBytes).toBe(length)
+})
+
+test('the limit does not apply to the unfinished line of a stream', async () => {
+  const strict = await HttpIsland.start({ limits: { wholeListBytesMax: 0 } })
+  const citizen = strict.citizen()
+  const wish = { ttlMs: 3_600_000, deadlineMs: 60_000, value: 'é'.repeat(500) }
+  await Promise.all(Array.from({ length: LOCKS }, (_, n) => citizen.acquire(`many/${n}`, wish)))
+  const { text } = await strict.ask('/v1/locks').finally(() => strict.stop())
+  expect(text.split('\n').length).toBe(LOCKS + 1)
 })

@@ -46,3 +46,53 @@ test.each<[string, boolean, (proposedAt: number, now: number) => number | null]>
   expect(presidesAfter(chamber, 2_700, answer)).toBe(isHeld)
   expect(presidesAfter(chamber, 500, answer)).toBe(false)
 })
+
+test('a priest that answers with a stalled disk still sets the pace, if the other disk is slower', () => {
+  const chamber = new CoreParliament({ silent: true })
+  chamber.install('alpha', ['beta', 'gamma'])
+  chamber.petition('alpha', 'x')
+  const answer = () => {
+    for (const [name, disk] of Object.entries({ beta: { syncMs: 300, stalled: true }, gamma: { syncMs: 1_000 } })) {
+      chamber.deliverAll('alpha', name, 'Beat')
+      const letters = chamber.letters(name, 'alpha')
+      chamber.drop(name, 'alpha')
+      for (const { message } of letters)
+        if (message.type === 'BeatAnswer') chamber.forge(name, 'alpha', { ...message, ...disk })
+      chamber.deliverAll(name, 'alpha')
+    }
+  }
+  expect(presidesAfter(chamber, 2_300, answer)).toBe(true)
+  expect(presidesAfter(chamber, 200, answer)).toBe(false)
+})
+
+test('a quick priest that has promised sets the pace of a candidate, although it has no beats to answer', () => {
+  const chamber = new CoreParliament({ silent: true })
+  chamber.elect('alpha', ['beta', 'gamma'])
+  chamber.settle('alpha')
+  for (const [name, syncMs] of Object.entries({ beta: 400, gamma: 1 })) {
+    chamber.deliverAll('alpha', name, 'NextBallot')
+    chamber.settle(name)
+    const letters = chamber.letters(name, 'alpha')
+    chamber.drop(name, 'alpha')
+    // Both claim a decree that the candidate never receives, so it cannot preside.
+    for (const { message } of letters)
+      if (message.type === 'LastVote') {
+        chamber.forge(name, 'alpha', { ...message, passedTo: 5 })
+        const state = {
+          beat: 0,
+          stalled: false,
+          heldTo: 5,
+          full: 0,
+          answers: true,
+          hasRoom: true,
+          lawBehind: 0,
+          batch: 0,
+        }
+        chamber.forge(name, 'alpha', { type: 'BeatAnswer', ballot: message.ballot, ...state, syncMs })
+      }
+    chamber.deliverAll(name, 'alpha')
+  }
+  const hasGivenUpAfter = (ms: number) =>
+    !presidesAfter(chamber, ms) && chamber.letters('alpha', 'gamma').some(({ message }) => message.type === 'Failed')
+  expect([hasGivenUpAfter(500), hasGivenUpAfter(200)]).toEqual([false, true])
+})
