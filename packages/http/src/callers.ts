@@ -111,6 +111,15 @@ export class Callers {
     for (const each of this.unread.keys()) if (this.unreadBytes > unreadBytesMax) this.close(each)
   }
 
+  /**
+   * Whether a response that is held until it is whole may keep its bytes. Such responses stop at half of the room for
+   * unread bytes, so that they close no connection.
+   */
+  mayHold(caller: Caller): boolean {
+    for (const each of [caller, ...this.unread.keys()]) this.count(each, unreadBytesOf(each))
+    return 2 * this.unreadBytes <= this.limits.unreadBytesMax
+  }
+
   private count(caller: Caller, bytes: number): void {
     this.unreadBytes += bytes - (this.unread.get(caller) ?? 0)
     if (bytes === 0) this.unread.delete(caller)

@@ -277,7 +277,7 @@ export class OpenRequest {
    * Writes the lines that `text` completes, and holds back the rest, since an error must start on its own line. If no
    * stream has begun, it holds all until {@link endText}.
    * @returns as {@link writeLine}
-   * @throws ParliamentError TOO_LARGE
+   * @throws ParliamentError TOO_LARGE, OVERLOADED
    */
   writeText(text: string): boolean {
     if (this.isGone) return true
@@ -290,10 +290,19 @@ export class OpenRequest {
     const rest = Buffer.from(text.slice(end))
     this.held.push(rest)
     this.caller.heldBytes += rest.length
-    this.countSoon()
-    const { wholeListBytesMax: max } = this.context
-    if (this.isStream || this.caller.heldBytes <= max) return hasRoom
-    throw new ParliamentError('TOO_LARGE', `The list has over ${max} bytes: use HTTP/1.1, or a longer prefix.`)
+    if (this.isStream) this.countSoon()
+    else this.checkHeld()
+    return hasRoom
+  }
+
+  private checkHeld(): void {
+    const { wholeListBytesMax: max, callers } = this.context
+    const fits = this.caller.heldBytes <= max
+    if (fits && callers.mayHold(this.caller)) return
+    this.takeHeld()
+    throw fits
+      ? new DoorFull('Other responses take all the room: use HTTP/1.1, or try again after a pause.')
+      : new ParliamentError('TOO_LARGE', `The list has over ${max} bytes: use HTTP/1.1, or a longer prefix.`)
   }
 
   /** Ends the stream of {@link writeText}, or sends all its lines as one response with a length. */

@@ -73,3 +73,8 @@ test('each route that passes a decree counts as a write of its caller', async ()
   const writer = (await listed()).find(({ name }) => name === 'writer')
   expect(writer?.recent).toMatchObject({ writes: 8, passed: 8, reads: 0 })
 })
+
+test.each(['', 'x'])('a long key that begins with "%s" is cut between characters', async (start) => {
+  await island.post('get', { key: start + '😀'.repeat(100) }, as(`emoji/${start}`))
+  expect((await listed()).find(({ name }) => name === `emoji/${start}`)?.lastKey).toMatch(/😀…$/u)
+})

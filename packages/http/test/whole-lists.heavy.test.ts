@@ -8,7 +8,7 @@ import { HttpIsland } from '../../../testing/http/http-island.js'
 const LOCKS = 1_100
 let island: HttpIsland
 beforeAll(async () => {
-  island = await HttpIsland.start({ limits: { wholeListBytesMax: 1_300_000 } })
+  island = await HttpIsland.start({ limits: { wholeListBytesMax: 1_300_000, unreadBytesMax: 5_200_000 } })
   const citizen = island.citizen()
   const wish = { ttlMs: 3_600_000, deadlineMs: 60_000, value: 'é'.repeat(500) }
   await Promise.all([
@@ -55,6 +55,13 @@ test('a list that is too large to be held is refused, and HTTP/1.1 streams it', 
   expect([status, JSON.parse(body).error.message]).toEqual([413, expect.stringContaining('HTTP/1.1')])
   const { headers, text } = await island.ask('/v1/locks?prefix=m')
   expect([headers.get('transfer-encoding'), text.split('\n').length]).toEqual(['chunked', LOCKS + 201])
+})
+
+test('lists that find no room get 503, close no connection, and leave the room free', async () => {
+  const answers = await Promise.all(Array.from({ length: 8 }, () => overOldHttp('many/')))
+  expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([200, 503]))
+  const again = await Promise.all([overOldHttp('many/'), overOldHttp('many/')])
+  expect(again.map(({ status }) => status)).toEqual([200, 200])
 })
 
 test('a whole list counts once among the bytes that were sent to its caller', async () => {

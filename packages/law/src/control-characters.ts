@@ -24,6 +24,10 @@ const escaped = (character: string): string =>
 export const withoutControls = (text: string, kept = ''): string =>
   text.replace(HIDDEN, (found) => (kept.includes(found) || found.startsWith('🏴') ? found : escaped(found)))
 
+/** Returns the first `max` code units of a text, or one less if that would split a surrogate pair. */
+export const cutText = (text: string, max: number): string =>
+  text.slice(0, (text.codePointAt(max - 1) ?? 0) > 0xffff ? max - 1 : max)
+
 /**
  * Escapes the three Unicode line breaks that JSON allows within strings. Node's `readline` or Python's `splitlines`
  * would split a line at them.

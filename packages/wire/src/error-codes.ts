@@ -1,3 +1,5 @@
+import { cutText } from '@paxon/law'
+
 /**
  * What a failed request may have done: `none`, certainly nothing; `unknown`, its decree may have passed or may still
  * pass.
@@ -194,7 +196,7 @@ export function quoted(text: string): string {
   // Mask before truncating, which could cut off the `@` by which a password is recognized. Escape after truncating,
   // which is cheaper. The `+ 1` avoids escaping half of a surrogate pair.
   const beginning = showInvisible(withoutCredentials(text, false).slice(0, SHOWN_CHARS_MAX + 1))
-  return `"${beginning.slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
+  return `"${cutText(beginning, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
 }
 
 /** Names a value of an unexpected type in an error: `the text "5000"`, `null`, `a function`. */

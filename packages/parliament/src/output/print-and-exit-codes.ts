@@ -142,14 +142,16 @@ export function print(json: boolean, result: object, line: string): void {
 
 /**
  * Escapes control characters if the output goes to a terminal. Clients choose keys, values and names, which could
- * otherwise move the cursor, change the title, or fake output. Escaped JSON still parses to the same value.
+ * otherwise move the cursor, change the title, or fake output. Escaped JSON still parses to the same value. Lone
+ * surrogates are escaped for every reader, since UTF-8 would turn them into U+FFFD.
  */
-const forReader = ({ isTTY }: { readonly isTTY?: boolean }, text: string): string =>
-  isTTY === true ? withoutControls(text, '\t\n') : text
+function forReader({ isTTY }: { readonly isTTY?: boolean }, text: string): string {
+  if (isTTY === true) return withoutControls(text, '\t\n')
+  return text.isWellFormed() ? text : text.replace(/\p{Cs}/gu, (half) => withoutControls(half))
+}
 
-/** Formats a key or value for display. It is escaped on a terminal, and wherever UTF-8 could not encode it. */
-export const shown = (text: string): string =>
-  process.stdout.isTTY || !text.isWellFormed() ? withoutControls(text) : text
+/** Formats a key or value for display. On a terminal, newlines and other control characters are escaped. */
+export const shown = (text: string): string => (process.stdout.isTTY ? withoutControls(text) : text)
 
 /**
  * Prints a bare value byte for byte, or on a terminal with control characters escaped and a newline.

@@ -32,15 +32,17 @@ test('a value comes out as it was put in, byte for byte, and nothing else is pri
 test('a value with half of a character is refused or escaped, since it has no bytes in UTF-8', async () => {
   const value = 'cut 😀'.slice(0, -1)
   const citizen = new Citizen({ at: `${at[1]}` })
-  await citizen.put('half', value).finally(() => citizen.close())
-  const [bare, inquired, listed, [got]] = await Promise.all([
+  await citizen.put('half', value)
+  await citizen.put('after half', '').finally(() => citizen.close())
+  const [bare, inquired, listed, csv, [got]] = await Promise.all([
     run('get', 'half'),
     run('inquire', 'half'),
     run('list', 'half'),
+    terminal.run(['ledger', 'island/alpha', '--format', 'csv']),
     terminal.json(['get', 'half', ...at]),
   ])
   expect(bare).toEqual({ code: 1, stdout: '', stderr: expect.stringContaining('--json') })
-  for (const { stdout } of [inquired, listed]) expect(stdout).toContain('cut \\ud83d')
+  for (const { stdout } of [inquired, listed, csv]) expect(stdout).toContain('cut \\ud83d')
   expect(got).toMatchObject({ value })
 })
 

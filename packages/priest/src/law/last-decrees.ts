@@ -1,4 +1,4 @@
-import { type DecreeOutcome, decreeJson, decreeJsonText, rowOfStep } from '@paxon/law'
+import { cutText, type DecreeOutcome, decreeJson, decreeJsonText, rowOfStep } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import { hasFailed } from '../store/store.js'
 
@@ -49,7 +49,7 @@ export class LastDecrees {
       const [number = 0, decree = 0] = [this.numbers[index % COUNT], this.decrees[index % COUNT]]
       const what = typeof decree === 'number' ? `a decree of ${decree} bytes` : this.textOf(decree)
       const text = this.failed[index % COUNT] === true ? `failed: ${what}` : what
-      lines.push([number, text.length > LETTERS_MAX ? `${text.slice(0, LETTERS_MAX - 1)}…` : text])
+      lines.push([number, text.length > LETTERS_MAX ? `${cutText(text, LETTERS_MAX - 1)}…` : text])
     }
     return lines
   }

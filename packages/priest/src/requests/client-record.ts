@@ -1,5 +1,6 @@
 import {
   BAD_KEY,
+  cutText,
   isRenewal,
   isVoiding,
   nameOfOperation,
@@ -183,7 +184,7 @@ export class ClientRecord {
   }
 
   touched(key: string): void {
-    this.last = key.length > KEY_CHARS_MAX ? [...key.slice(0, KEY_CHARS_MAX), '…'].join('') : key
+    this.last = key.length > KEY_CHARS_MAX ? [...cutText(key, KEY_CHARS_MAX), '…'].join('') : key
   }
 
   sent(bytes: number): void {

@@ -54,3 +54,9 @@ test('a decree whose condition has failed, or that was refused, does not look li
   }
   expect(last.lines.map(([, text]) => text.startsWith('failed: '))).toEqual([false, false, true, true, true])
 })
+
+test.each(['', 'x'])('a long text that begins with "%s" is cut between characters', (start) => {
+  const last = new LastDecrees(new KeyValueLaw().name)
+  last.add(1, put(start + '😀'.repeat(100)), DONE)
+  expect(last.lines[0]?.[1]).toMatch(/😀…$/u)
+})

@@ -1,4 +1,4 @@
-import { withoutControls } from '@paxon/law'
+import { cutText, withoutControls } from '@paxon/law'
 import * as z from 'zod'
 import { textOf, utf8 } from '../bytes.js'
 import { BadFrame } from '../frame.js'
@@ -238,7 +238,7 @@ export function decodeClients(body: Uint8Array): PriestClients {
 /** Sanitizes a string from a client by truncating it and escaping control characters. Returns null if it is empty. */
 export function clientWord(given: string | undefined): string | null {
   const word = withoutControls(given?.slice(0, CLIENT_WORD_CHARS_MAX + 1) ?? '')
-  const shown = word.length > CLIENT_WORD_CHARS_MAX ? `${word.slice(0, CLIENT_WORD_CHARS_MAX - 1)}…` : word
+  const shown = word.length > CLIENT_WORD_CHARS_MAX ? `${cutText(word, CLIENT_WORD_CHARS_MAX - 1)}…` : word
   // Copy the string, since a slice would keep the long original in memory.
   return [...shown].join('') || null
 }
