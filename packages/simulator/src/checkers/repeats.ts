@@ -59,5 +59,6 @@ export function checkRepeats(
 
 const lacksRoom = (answer: Uint8Array): boolean => readOnceRefusal(answer)?.refused === NO_ROOM_FOR_RECORD
 
+/** Leaves out the space that `FaultyLaw` may have added. */
 const resultOf = (decree: number, answer: Uint8Array): string =>
-  `${new TextDecoder().decode(answer)} by decree ${decree}`
+  `${new TextDecoder().decode(answer).trimEnd()} by decree ${decree}`
