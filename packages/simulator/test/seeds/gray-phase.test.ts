@@ -72,6 +72,7 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
 test.each([
   ['is beginning a page when a proposal arrives', 1_600_000_097, ['isolated', 'paused']],
   ['is needed since a quick priest has just died', 1_600_000_144, ['out of disk space', 'isolated again and again']],
+  ['was the only one until a quick priest returned', 1_700_001_746, ['killed again and again']],
 ])('a president waits for the vote of a slow disk that %s', async (_, seed, faults) => {
   expect(await simulate({ seed })).toMatchObject({ why: null, plan: { gray: { faults } } })
 })

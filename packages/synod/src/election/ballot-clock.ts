@@ -25,6 +25,7 @@ export class BallotClock {
   lastBeatAt: number
   /** When the current roll's membership last changed during this presidency. */
   rollChangedAt = Number.NEGATIVE_INFINITY
+  private slowestPaceMs = 0
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
 
@@ -64,5 +65,15 @@ export class BallotClock {
 
   progressed(): void {
     this.progressWait.restart(this.context.now)
+    this.slowestPaceMs = 0
+  }
+
+  /**
+   * Notes the current pace of the disks, and returns the slowest since the last progress. A quick priest that has just
+   * returned must not shorten the wait, since it has had no time to vote.
+   */
+  paced(paceMs: number): number {
+    this.slowestPaceMs = Math.max(this.slowestPaceMs, paceMs)
+    return this.slowestPaceMs
   }
 }

@@ -178,7 +178,7 @@ export class Office {
       ),
       canBeRelieved: progress.reliever(rolls.current) !== null,
       usualSyncMs: diskPace.usualMs,
-      paceMs: progress.paceMs(rolls.current, status === 'trying'),
+      paceMs: clock.paced(progress.paceMs(rolls.current, status === 'trying')),
       othersPaceMs: progress.othersPaceMs(rolls.current),
     }
   }

@@ -47,6 +47,29 @@ test.each<[string, boolean, (proposedAt: number, now: number) => number | null]>
   expect(presidesAfter(chamber, 500, answer)).toBe(false)
 })
 
+test('a quick priest that returns does not shorten a wait for a slow disk, but sets the pace of the next', () => {
+  const chamber = new CoreParliament({ silent: true })
+  chamber.install('alpha', ['beta', 'gamma'])
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  const answers = (paces: Record<string, number>) => () => {
+    for (const [name, syncMs] of Object.entries(paces)) {
+      chamber.deliverAll('alpha', name, 'Beat')
+      const letters = chamber.letters(name, 'alpha')
+      chamber.drop(name, 'alpha')
+      for (const { message } of letters)
+        if (message.type === 'BeatAnswer') chamber.forge(name, 'alpha', { ...message, syncMs })
+      chamber.deliverAll(name, 'alpha')
+    }
+  }
+  const both = answers({ beta: 400, gamma: 1 })
+  expect(presidesAfter(chamber, 1_000, answers({ beta: 400 }))).toBe(true)
+  expect(presidesAfter(chamber, 1_000, both)).toBe(true)
+  chamber.vote('alpha', 'gamma')
+  chamber.petition('alpha', 'y')
+  expect([presidesAfter(chamber, 500, both), presidesAfter(chamber, 200, both)]).toEqual([true, false])
+})
+
 test('a priest that answers with a stalled disk still sets the pace, if the other disk is slower', () => {
   const chamber = new CoreParliament({ silent: true })
   chamber.install('alpha', ['beta', 'gamma'])
