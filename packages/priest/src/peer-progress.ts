@@ -1,4 +1,4 @@
-import type { Identity, LedgerRecord, Message, Name } from '@paxon/synod'
+import type { Birth, Identity, LedgerRecord, Message, Name, PeerLedger } from '@paxon/synod'
 import type { KnownBatches } from './peer-hello.js'
 
 /**
@@ -6,13 +6,16 @@ import type { KnownBatches } from './peer-hello.js'
  * progress since the last record.
  */
 const RECORD_MS = 250
+/** How long after a start's handshake this priest records what its last run has missed, if no decree comes first, ms. */
+const MISSED_MS = 1_000
 
 /**
  * Follows how far the peers' ledgers have got, and decides when to write that into our own. These records reveal a peer
  * that later returns with an old copy of its ledger.
  *
  * A record is due only if a peer has reached a later decree. Otherwise idle priests would write forever: each record
- * advances the writer's ledger, which its peers would then record in turn.
+ * advances the writer's ledger, which its peers would then record in turn. The exception is the first handshake with
+ * each peer, since the last run may have ended between a decree and its record.
  */
 export class PeerProgress {
   private readonly batches: KnownBatches
@@ -20,11 +23,15 @@ export class PeerProgress {
   private readonly startedAt: number
   /** The last decree that each peer has reported with its batch number. */
   private readonly decrees = new Map<Name, number>()
-  private isStale = false
+  /** What our ledger had recorded at the start. */
+  private readonly recorded: readonly PeerLedger[]
+  private readonly greeted = new Set<Birth>()
+  private staleAt = Number.POSITIVE_INFINITY
   private recordedAt = Number.NEGATIVE_INFINITY
 
-  constructor(batches: KnownBatches, passedTo: number) {
+  constructor(batches: KnownBatches, passedTo: number, recorded: readonly PeerLedger[]) {
     this.batches = batches
+    this.recorded = recorded
     this.startedAt = passedTo
   }
 
@@ -34,18 +41,22 @@ export class PeerProgress {
     const decree = message.type === 'Beat' ? message.upTo : message.heldTo
     if (!this.isNews(name, decree)) return
     this.decrees.set(name, decree)
-    this.isStale = true
+    this.staleAt = Number.NEGATIVE_INFINITY
   }
 
   /** Notes a handshake, whose batch number stands for the reports that were missed. @param knownTo the last decree */
-  met(name: Name, knownTo: number): void {
-    this.isStale ||= this.isNews(name, knownTo)
+  met({ name, birth }: Identity, knownTo: number, now: number): void {
+    const batchIn = (peers: readonly PeerLedger[]) => peers.find((peer) => peer.birth === birth)?.batch ?? 0
+    const wasMissed = !this.greeted.has(birth) && batchIn(this.batches.peerLedgers) > batchIn(this.recorded)
+    this.greeted.add(birth)
+    if (this.isNews(name, knownTo)) this.staleAt = now
+    else if (wasMissed) this.staleAt = Math.min(this.staleAt, now + MISSED_MS)
   }
 
   /** Returns the record to write now, or null. */
   recordDue(now: number): LedgerRecord | null {
-    if (!this.isStale || now - this.recordedAt < RECORD_MS) return null
-    this.isStale = false
+    if (now < this.staleAt || now - this.recordedAt < RECORD_MS) return null
+    this.staleAt = Number.POSITIVE_INFINITY
     this.recordedAt = now
     return { type: 'PeerLedgers', peers: this.batches.peerLedgers }
   }

@@ -2,13 +2,15 @@ import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
+import { PeerProgress } from '../src/peer-progress.js'
 
 /**
  * One follower's folder is copied, and one more write passes. The other follower is killed, and misses the next write.
  * Then the president fails, and the two followers meet.
- * @param isCutOff the followers' link is down during that one write, so only their next handshake tells of it
+ * @param by what tells the other follower of that one write. Unless that is a report, their link is down during it
  */
-async function followersMeet(isPutBack: boolean, isCutOff = false) {
+async function followersMeet(isPutBack: boolean, by = 'a report') {
+  const isCutOff = by === 'a handshake'
   const island = await Island.founded('alpha', 'beta', 'gamma')
   await island.pass(1_500)
   const { president, follower: copied } = island
@@ -18,8 +20,16 @@ async function followersMeet(isPutBack: boolean, isCutOff = false) {
   await island.pass(1_000)
   const folder = `island/${copied.name}`
   const copy = copied.disk.copyOf(folder)
-  if (isCutOff) island.hub.cut(copied.name, witness.name)
+  if (by !== 'a report') island.hub.cut(copied.name, witness.name)
   await settled(island, writer.put('order', 'open'))
+  if (by === 'its start') {
+    await island.pass(1_000)
+    witness.kill()
+    island.hub.reset(copied.name, witness.name)
+    island.hub.mend(copied.name, witness.name)
+    void witness.start()
+    await island.pass(1_000)
+  }
   await island.pass(1_000)
   if (isCutOff) {
     island.hub.reset(copied.name, witness.name)
@@ -42,17 +52,17 @@ async function followersMeet(isPutBack: boolean, isCutOff = false) {
   return { president, copied, read }
 }
 
-test.each([
-  ['a report', false],
-  ['a handshake', true],
-])('a follower exposes an old copy of the other by %s, also after its own restart', async (_, isCutOff) => {
-  const { president, copied, read } = await followersMeet(true, isCutOff)
-  await expect(read()).rejects.toMatchObject({ outcome: 'none' })
-  expect(copied.status).toMatchObject({ role: 'learner', incarnation: 2 })
-  expect(copied.status.diverged).toBeUndefined()
-  void president.start()
-  expect((await read()).value).toBe('paid')
-})
+test.each(['a report', 'a handshake', 'its start'])(
+  'a follower exposes an old copy of the other by %s, also after its own restart',
+  async (by) => {
+    const { president, copied, read } = await followersMeet(true, by)
+    await expect(read()).rejects.toMatchObject({ outcome: 'none' })
+    expect(copied.status).toMatchObject({ role: 'learner', incarnation: 2 })
+    expect(copied.status.diverged).toBeUndefined()
+    void president.start()
+    expect((await read()).value).toBe('paid')
+  },
+)
 
 test('two followers with intact ledgers go on without the president', async () => {
   const { read } = await followersMeet(false)
@@ -73,6 +83,21 @@ test('idle followers report nothing to each other, and write nothing', async () 
   expect(reports).toBeGreaterThan(0)
   await island.pass(3_000)
   expect(counts()).toEqual(before)
+})
+
+test('a follower that restarts again and again in an idle parliament records its peers only once', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  await island.done(island.client('alpha').put('order', 'open'))
+  await island.pass(1_500)
+  const { follower } = island
+  const recordDue = jest.spyOn(PeerProgress.prototype, 'recordDue')
+  for (let starts = 0; starts < 4; starts++) {
+    follower.kill()
+    void follower.start()
+    await island.pass(3_000)
+  }
+  expect(recordDue.mock.results.filter(({ value }) => value !== null)).toHaveLength(1)
+  recordDue.mockRestore()
 })
 
 test('health notes a ledger with other decrees for as long as its folder exists, and stays healthy', async () => {
