@@ -1,5 +1,5 @@
 # One image for god, the priests and the command line. docker-compose.yml shows how to run them.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /app
 ENV NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_LOGLEVEL=error
 COPY package.json package-lock.json .npmrc tsconfig.json ./
@@ -15,7 +15,7 @@ RUN rm -rf packages/*/src packages/*/test packages/*/tsconfig.json docs scripts 
   && find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.tsbuildinfo' -o -name '*.md' \) -type f -delete \
   && find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)*" -exec rm -rf {} +
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 ENV NODE_ENV=production
 # A new volume gets the owner of the folder that it is mounted on, so these folders belong to the user that runs the
 # program.

@@ -76,11 +76,13 @@ const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites
     ...(PATIENT.includes(displayName) ? ['<rootDir>/testing/processes/jest-timeout.ts'] : []),
   ],
   transform: {
-    '^.+\\.ts$|/(?:examples|testing)/.+\\.js$': [
+    '^.+\\.ts$|/(?:examples|testing|node_modules/fast-check)/.+\\.js$': [
       '@swc/jest',
-      { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'commonjs' } },
+      { jsc: { parser: { syntax: 'typescript' }, target: 'es2024' }, module: { type: 'commonjs' } },
     ],
   },
+  // fast-check is published only as an ES module.
+  transformIgnorePatterns: ['/node_modules/(?!fast-check/)'],
   moduleNameMapper: {
     '^paxon$': '<rootDir>/packages/parliament/src/library.ts',
     '^paxon/([a-z-]+)$': '<rootDir>/packages/parliament/src/entries/$1.ts',

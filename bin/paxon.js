@@ -1,8 +1,9 @@
 #!/usr/bin/env node
 // The command line of the package `paxon`, in a clone too.
 
-if (process.getBuiltinModule === undefined) {
-  console.error(`parliament: Node ${process.version} is too old. Install Node 20 (from 20.19), 22 (from 22.12) or 24`)
+// npm only warns about a Node that `engines` excludes.
+if (!(Number.parseFloat(process.versions.node) >= 26.1)) {
+  console.error(`parliament: Node ${process.version} is too old. Install Node 26.1 or later`)
   process.exit(2)
 }
 

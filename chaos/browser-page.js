@@ -50,7 +50,7 @@ const SCENARIOS = {
     let count = 0
     for await (const _ of citizen.list({ prefix: 'key ' })) {
       count += 1
-      for (const end = performance.now() + 20; performance.now() < end; );
+      for (const end = performance.now() + 20; performance.now() < end;);
     }
     const wasHeld = await held.release()
     citizen.close()

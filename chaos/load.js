@@ -222,7 +222,7 @@ export class Load {
 async function stateOf(client, atLeast) {
   const options = { level: /** @type {const} */ ('local'), atLeast }
   const entries = new Map()
-  for (let after; ; ) {
+  for (let after; ;) {
     const page = await client.page({}, { ...options, after })
     for (const { key, ...entry } of page.entries) entries.set(key, entry)
     if (page.next === null) return { decree: page.decree, entries }

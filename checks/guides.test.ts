@@ -100,7 +100,7 @@ export function POST() {
 test('Next.js builds without a URL, and keeps one client across reloads', async () => {
   const site = sandbox.folder('site')
   const files = filesOf(NEXT)
-  const types = ['typescript@5', '@types/node@20', '@types/react@19']
+  const types = ['typescript@7', '@types/node@26', '@types/react@19']
   await sandbox.install(site, tarball, 'next@16', 'react@19', 'react-dom@19', ...types)
   sandbox.write(site, files)
   await sandbox.run(site, 'env', '-u', 'NODE_ENV', 'NEXT_TELEMETRY_DISABLED=1', 'npx', 'next', 'build')

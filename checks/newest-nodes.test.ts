@@ -6,7 +6,7 @@ import { Sandbox } from './packed/sandbox.js'
 /**
  * Runs `serve` with TLS on the newest release of each supported Node. The npm registry has those before conda-forge.
  */
-const MAJORS = [20, 22, 24, 26]
+const MAJORS = [26]
 const PLATFORM = `${process.platform}-${process.arch}`
 const PACKAGE = PLATFORM === 'darwin-arm64' ? `node-bin-${PLATFORM}` : `node-${PLATFORM}`
 const ROOT = join(__dirname, '..')

@@ -3,8 +3,8 @@ import { isOnPath } from '../testing/processes/machine.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/** Uses the installed package on the oldest versions of Node that package.json allows, and on the oldest Bun. */
-const VERSIONS = ['20.19', '22.12']
+/** Uses the installed package on the oldest version of Node that package.json allows, and on the oldest Bun. */
+const VERSIONS = ['26.1']
 
 jest.setTimeout(300_000)
 

@@ -63,7 +63,7 @@ test.each([
   expect(await runStep(ROOT, 'Compare the tag with the version', [`GITHUB_REF_NAME=${tag}`])).toMatchObject({ code })
 })
 
-// The release runs with the latest Node 24. An older npm here can only try the step without a token.
+// The release runs with the latest Node 26. An older npm here can only try the step without a token.
 const canStage = spawnSync('npm', ['stage', '--help']).status === 0
 if (!canStage) console.warn('The first release is not tried, because this npm cannot stage a package.')
 

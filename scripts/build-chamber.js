@@ -68,9 +68,13 @@ function runbookPage() {
       .replaceAll(/[^\w -]/g, '')
       .replaceAll(' ', '-')
   const renderer = {
-    heading: (text, level, raw) => `<h${level} id="${anchorOf(raw)}">${text}</h${level}>\n`,
-    link: (href, _, text) =>
-      /^(#|https:)/.test(href) ? false : `${text} <small>(${posix.join('docs/operations', href)})</small>`,
+    heading({ tokens, depth, text }) {
+      return `<h${depth} id="${anchorOf(text)}">${this.parser.parseInline(tokens)}</h${depth}>\n`
+    },
+    link({ href, tokens }) {
+      if (/^(#|https:)/.test(href)) return false
+      return `${this.parser.parseInline(tokens)} <small>(${posix.join('docs/operations', href)})</small>`
+    },
   }
   const text = new Marked({ renderer }).parse(readFileSync(join(ROOT, 'docs/operations/RUNBOOK.md'), 'utf8'))
   return readFileSync(join(PACKAGE, 'page/runbook.html'), 'utf8').replace('<!-- RUNBOOK.md -->', () => text)

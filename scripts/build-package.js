@@ -146,7 +146,7 @@ write(STAMP, sources)
  * @returns {Promise<string[]>} the files that went into the bundles
  */
 async function bundle(folder, platform, format, modules) {
-  const common = { platform, target: 'es2023', logLevel: 'warning' }
+  const common = { platform, target: 'es2025', logLevel: 'warning' }
   const dependencies = Object.keys(readJson('package.json').dependencies)
   const { outputFiles, metafile } = await build({
     ...common,

@@ -17,7 +17,7 @@ const PREFERENCES = 'user_pref("network.dns.disabled", true);\nuser_pref("networ
 
 /**
  * Starts an ordinary Firefox with one page, which has a few of Playwright's methods. Playwright itself cannot drive
- * Debian's firefox-esr, and Puppeteer needs Node 22.
+ * Debian's firefox-esr.
  */
 export async function launchFirefox() {
   if (FIREFOX === undefined) throw new Error('Firefox was not found. Install firefox-esr, or set FIREFOX to its path.')

@@ -1,35 +1,10 @@
 const { statSync } = require('node:fs')
-const { setFlagsFromString } = require('node:v8')
 const { Script } = require('node:vm')
 const Runtime = require('jest-runtime').default
-
-// Each test file has its functions optimized anew. Node 20 does that so early that most of the work never pays.
-if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=700000')
 
 /** A global of jest's sandbox is slow to look up, so each module gets these as variables when it is loaded. */
 const HOT_GLOBALS = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, Float64Array, Infinity, Int32Array, JSON,
   Map, Math, Number, Object, Promise, Reflect, RegExp, Set, String, Symbol, Uint8Array, Uint32Array, WeakMap, WeakSet`
-
-/**
- * Tells jest which test or hook is running. Jest would take an `AsyncLocalStorage` for each test file and never disable
- * it, so each promise would pay for all files that its worker has run. For the same reason, a test disables each one
- * that it has used. This class cannot follow `test.concurrent`.
- */
-class RunningTest {
-  #store
-  getStore() {
-    return this.#store
-  }
-  async run(store, testOrHook) {
-    const outer = this.#store
-    this.#store = store
-    try {
-      return await testOrHook()
-    } finally {
-      this.#store = outer
-    }
-  }
-}
 
 /** The compiled modules of this process, by their paths. They hold code only: each test file runs them anew. */
 const compiled = new Map()
@@ -85,9 +60,5 @@ module.exports = class extends Runtime {
       const context = environment.getVmContext()
       return context && scriptOf(source, filename, parameters).runInContext(context)
     }
-  }
-
-  requireInternalModule(from, to) {
-    return to === 'node:async_hooks' ? { AsyncLocalStorage: RunningTest } : super.requireInternalModule(from, to)
   }
 }

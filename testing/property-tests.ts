@@ -1,7 +1,14 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
+import { xorshift128plus } from 'pure-rand/generator/xorshift128plus'
 
 /** Loaded before each test file: property tests draw the same cases in every run, so that a failure can be repeated. */
 fc.configureGlobal({ seed: 1990 })
+
+/** The same values in every run. Unlike `fc.sample` it is synchronous, so a file can call it while it loads. */
+export function sampled<T>(arbitrary: fc.Arbitrary<T>, count = 300): T[] {
+  const random = new fc.Random(xorshift128plus(7))
+  return Array.from({ length: count }, () => arbitrary.generate(random, undefined).value)
+}
 
 const SURROGATES = { first: 0xd800, count: 0x800 }
 

@@ -34,10 +34,10 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      # The quick tests take this Node, the oldest supported one. .ci/run installs the others with micromamba.
+      # The oldest supported Node.
       - uses: actions/setup-node@v7
         with:
-          node-version: "20.19.0"
+          node-version: "26.1.0"
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
@@ -67,6 +67,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: "26"
           cache: npm
       - run: ./scripts/test

@@ -22,7 +22,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: "26"
           package-manager-cache: false
       - name: Compare the tag with the version
         run: |
@@ -94,10 +94,10 @@ jobs:
     permissions:
       id-token: write
     steps:
-      # Staging needs npm 11.15 or later, which the latest Node 24 has.
+      # Staging needs npm 11.15 or later, which the latest Node 26 has.
       - uses: actions/setup-node@v7
         with:
-          node-version: "24"
+          node-version: "26"
           check-latest: true
           package-manager-cache: false
       - uses: actions/download-artifact@v8

@@ -15,7 +15,7 @@ export function encodeRequests(requests) {
 /** @param {Buffer} messages one or more in a row @returns {number[]} the ids of their requests */
 export function idsOf(messages) {
   const ids = []
-  for (let at = 0; at < messages.length; ) {
+  for (let at = 0; at < messages.length;) {
     const start = at + LENGTH_BYTES
     at = start + messages.readUInt32LE(at)
     for (const { id, bytes } of JSON.parse(messages.toString('utf8', start, at))) {

@@ -10,7 +10,7 @@ export class RawClient {
 
   constructor(port: number, { allowHalfOpen = false } = {}) {
     this.socket = connect({ port, host: '127.0.0.1', allowHalfOpen })
-    this.socket.on('data', (bytes) => {
+    this.socket.on('data', (bytes: Buffer) => {
       this.received.push(bytes)
       this.wake()
     })

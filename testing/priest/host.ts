@@ -237,7 +237,7 @@ export class Host {
     this.wipe()
     for (const [path, bytes] of files) {
       const file = this.disk.create(path)
-      for (let at = 0; at < bytes.length; ) at += file.write(bytes.subarray(at), at)
+      for (let at = 0; at < bytes.length;) at += file.write(bytes.subarray(at), at)
     }
     this.disk.settle()
   }

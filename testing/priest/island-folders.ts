@@ -35,7 +35,7 @@ export class Folders {
       const parts = this.books.get(name)
       if (parts === undefined) continue
       const [file, bytes] = [disk.create(`/island/${name}/messagebook.jsonl`), Buffer.concat(parts)]
-      for (let at = 0; at < bytes.length; ) at += file.write(bytes.subarray(at), at)
+      for (let at = 0; at < bytes.length;) at += file.write(bytes.subarray(at), at)
     }
     return disk
   }

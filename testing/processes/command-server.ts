@@ -61,7 +61,7 @@ class CommandServer {
     this.server ??= start()
     const { child, answers, folder, read } = this.server
     const line = new Promise<string>((answered) => answers.once('line', answered))
-    // Since Node 24 a line also ends at U+2028 and U+2029, which JSON does not escape.
+    // A line also ends at U+2028 and U+2029, which JSON does not escape.
     child.stdin?.write(`${encodeURI(JSON.stringify({ args, cwd, env }))}\n`)
     const { code, hasExited } = JSON.parse(await line) as { code: number; hasExited: boolean }
     const newText = (stream: 'stdout' | 'stderr') => {

@@ -1,5 +1,5 @@
 import { type Ballot, birthOf, type Legislator, type Message, nameOf, type Run } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   type CitizenReply,
   type CitizenRequest,

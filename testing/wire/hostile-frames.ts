@@ -1,4 +1,3 @@
-import fc from 'fast-check'
 import { memoryInUse } from '../memory.js'
 
 /** Numbers in [0, 1). */
@@ -29,10 +28,6 @@ export function frameOf(head: string, behind: Uint8Array = EMPTY): Uint8Array {
   length.writeUInt32LE(json.length)
   return new Uint8Array(Buffer.concat([length, json, behind]))
 }
-
-/** The same well-formed frames in every run. */
-export const sampled = (frame: fc.Arbitrary<Uint8Array>, count = 300, seed = 7): readonly Uint8Array[] =>
-  fc.sample(frame, { numRuns: count, seed })
 
 /**
  * Makes invalid frames from valid ones: with bytes changed, cut off or doubled, values of another type in the head,

@@ -1,6 +1,6 @@
 import type { Citizen } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   burstAround,
   byFolders,
@@ -22,9 +22,9 @@ beforeAll(async () => {
 })
 afterAll(() => parliament.stop())
 
-test('a difference has both values whole', () => {
+test('a difference has both values whole', async () => {
   const value = fc.array(fc.constantFrom('a', 'b', 'c', ''), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (before, after) => {
       const lines = lineDifference(before.join('\n'), after.join('\n'))
       const without = (other: string) => lines.filter(([sign]) => sign !== other).map(([, text]) => text)
@@ -52,9 +52,9 @@ test('JSON on one line is compared field by field, and other text as it is', () 
   expect(lineDifference(null, deep).every(([, text]) => text.length < 100)).toBe(true)
 })
 
-test('values that differ always have a line that differs', () => {
+test('values that differ always have a line that differs', async () => {
   const value = fc.array(fc.constantFrom(...'{}[],"\\ \na')).map((letters) => `{${letters.join('')}`)
-  fc.assert(
+  await fc.assert(
     fc.property(value, fc.nat(), fc.constantFrom(' ', '\n', '\n  ', ','), (before, place, more) => {
       const at = place % (before.length + 1)
       const lines = lineDifference(before, before.slice(0, at) + more + before.slice(at))

@@ -93,7 +93,6 @@ import {
 import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
 import { type Inquired, inquire, type Proposed, propose } from './raw-calls.js'
 import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
-import { settleable } from './signals.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
@@ -875,7 +874,7 @@ export class Citizen implements Record<StepName, unknown> {
   [Symbol.asyncDispose](): Promise<void> {
     if (this.#disposed !== null) return this.#disposed
     // Set `#disposed` first: `endInOrder` aborts signals whose listeners may re-enter this method.
-    const ended = settleable()
+    const ended = Promise.withResolvers<void>()
     this.#disposed = ended.promise.then(() => this.close())
     void endInOrder(this.#parts, (closed) => {
       this.#calls = closed

@@ -282,5 +282,4 @@ export function levelFrom({ level, atLeast }: InquiryOptions = {}): Level {
 
 /** What `watch` follows: one key, or all keys with a prefix. */
 export type Watched =
-  | { readonly key: string; readonly prefix?: undefined }
-  | { readonly prefix: string; readonly key?: undefined }
+  { readonly key: string; readonly prefix?: undefined } | { readonly prefix: string; readonly key?: undefined }

@@ -154,7 +154,7 @@ export class RollCall {
     isWanted: (roll: Answered) => boolean,
     onWait?: ChangeRollOptions['onWait'],
   ): Promise<Answered> {
-    for (let roll = first; ; ) {
+    for (let roll = first; ;) {
       if (roll.isSettled) {
         const names = choose(roll)
         roll = await this.#call({ type: 'want', after: roll.changedAt, names })

@@ -3,8 +3,8 @@ import { isThenable } from '@paxon/wire'
 import { onAbort } from './calls/sending-and-retries.js'
 
 /**
- * Like `AbortSignal.any`, plus `detach` to unsubscribe from the sources. The built-in leaks memory in Node 20 for as
- * long as any source lives.
+ * Like `AbortSignal.any`, plus `detach` to unsubscribe from the sources. A built-in signal with a listener
+ * stays in memory for as long as any source lives.
  */
 export function anyOf(sources: readonly (AbortSignal | undefined)[]): { signal: AbortSignal; detach(): void } {
   const any = new AbortController()
@@ -28,14 +28,15 @@ export function whenAborted(signal: AbortSignal, callback: () => void): () => vo
 
 /** Waits until the promise has settled, but no longer than `ms`. It never rejects. */
 export function atMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
-  const over = settleable()
-  promise.then(over.resolve, over.resolve)
-  return over.promise.finally(clock.after(ms, over.resolve))
+  const over = Promise.withResolvers<void>()
+  const end = () => over.resolve()
+  promise.then(end, end)
+  return over.promise.finally(clock.after(ms, end))
 }
 
 /** Resolves after a time, or when the signal aborts. */
 export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  const { promise, resolve } = settleable()
+  const { promise, resolve } = Promise.withResolvers<void>()
   const endings = [clock.after(ms, resolve), signal && whenAborted(signal, resolve)]
   await promise
   for (const end of endings) end?.()
@@ -48,14 +49,4 @@ export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Pro
 export async function allOf(returned: unknown): Promise<void> {
   if (!Array.isArray(returned) || !returned.some(isThenable)) return
   for (const ending of await Promise.allSettled(returned)) if (ending.status === 'rejected') throw ending.reason
-}
-
-/** Returns a promise with its `resolve` and `reject`. Replaces `Promise.withResolvers`, which Node 20 lacks. */
-export function settleable() {
-  let resolve = () => {}
-  let reject = (_error: unknown) => {}
-  const promise = new Promise<void>((...settlers) => {
-    ;[resolve, reject] = settlers
-  })
-  return { promise, resolve, reject }
 }

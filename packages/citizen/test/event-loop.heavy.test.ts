@@ -36,7 +36,7 @@ async function stepsUntilTimer(step: () => Promise<unknown>): Promise<number> {
   })
   let steps = 0
   for (; !hasFired && steps < COUNT / 2; steps++) {
-    for (const end = realNow() + 10; realNow() < end; );
+    for (const end = realNow() + 10; realNow() < end;);
     await step().catch(() => {})
   }
   return steps

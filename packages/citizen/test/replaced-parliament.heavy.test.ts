@@ -4,7 +4,6 @@ import { type CitizenRequest, decodeRollAnswer, encodeReplies, encodeRollAnswer,
 import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { Citizen, type Lease, type WriteOptions } from '../src/index.js'
-import { settleable } from '../src/signals.js'
 
 const OTHER = 'f'.repeat(32)
 const ttlMs = 60_000
@@ -40,7 +39,7 @@ function setUp(script = serving) {
 
 /** A function's first run waits at `reached` until `open` is called. */
 function gate() {
-  const [arrival, opening] = [settleable(), settleable()]
+  const [arrival, opening] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const wait = () => {
     arrival.resolve()
     return opening.promise

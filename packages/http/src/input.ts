@@ -8,10 +8,10 @@ import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
 
 // Parses and validates request arguments. Invalid input throws ParliamentError BAD_REQUEST.
 
-/** Percent-decodes a URL component once. Also handles unescaped UTF-8, which older Node versions pass on as Latin-1. */
+/** Percent-decodes a URL component once. */
 export function unescaped(what: string, text: string): string {
   try {
-    return decodeURIComponent(text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`))
+    return decodeURIComponent(text)
   } catch {
     throw badRequest(`${what} is not percent-encoded UTF-8: write a percent sign as %25.`)
   }

@@ -1,4 +1,3 @@
-/// <reference lib="es2024.string" />
 import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
 import { definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'

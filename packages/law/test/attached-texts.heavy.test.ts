@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf } from '../../../testing/law/helpers.js'
 import { encodeAsking, encodeAttached, isAttachedForm, parseAttached } from '../src/attached-texts.js'
 import {
@@ -65,7 +65,7 @@ const seenIn = (body: Uint8Array) => [
 ]
 const same = (one: Uint8Array, other: Uint8Array) => expect(Buffer.compare(one, other)).toBe(0)
 
-test('both forms are the same operation, and give the same answers and state', () => {
+test('both forms are the same operation, and give the same answers and state', async () => {
   const agree = fc.property(fc.array(bothForms), key, (pairs, asked) => {
     const [plain, attached] = [lawAt(ATTACHED_LEVEL), lawAt(ATTACHED_LEVEL)]
     for (const [at, [json, body]] of pairs.entries()) {
@@ -80,7 +80,7 @@ test('both forms are the same operation, and give the same answers and state', (
     same(asPlainJson(page), plainPage)
     expect(hasMore(page)).toBe(hasMore(plainPage))
   })
-  fc.assert(agree, { seed: 1, numRuns: 300 })
+  await fc.assert(agree, { seed: 1, numRuns: 300 })
 })
 
 test('the bytes of the form never change, since priests compare them', () => {
@@ -120,7 +120,7 @@ test('an event that is too long for the form stays JSON', () => {
   same(encodeAttached(texts), bytesOf(JSON.stringify(texts)))
 })
 
-test('changed bytes are refused and change nothing, or mean what their JSON means', () => {
+test('changed bytes are refused and change nothing, or mean what their JSON means', async () => {
   const byte = fc.oneof(fc.nat(255), fc.constantFrom(0, 0x22, 0xff))
   const edit = fc.tuple(fc.oneof(fc.nat(200), fc.nat()), fc.nat(2), fc.array(byte, { maxLength: 2 }))
   const counts = { refused: 0, read: 0 }
@@ -137,6 +137,6 @@ test('changed bytes are refused and change nothing, or mean what their JSON mean
     else same(asPlainJson(answer), other.apply(asPlainJson(body), 1))
     same(law.snapshot(), other.snapshot())
   })
-  fc.assert(holds, { seed: 2, numRuns: 3_000 })
+  await fc.assert(holds, { seed: 2, numRuns: 3_000 })
   expect(Math.min(counts.refused, counts.read)).toBeGreaterThan(100)
 })

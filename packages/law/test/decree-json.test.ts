@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../testing/law/helpers.js'
 import {
   casBody,
@@ -113,8 +113,8 @@ test('the bodies of another law are base64, even if they could be read', () => {
   expect(decreeText(opening(), 'mine')).toBe('session')
 })
 
-test('any bytes can be shown; what is no envelope as base64 of all of it', () => {
-  fc.assert(
+test('any bytes can be shown; what is no envelope as base64 of all of it', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 80 }), (bytes) => {
       bytes[0] = 0
       const b64 = Buffer.from(bytes).toString('base64')

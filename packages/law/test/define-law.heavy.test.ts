@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Bank } from '../../../testing/law/bank.js'
 import { bytesOf, jsonOf, textOf } from '../../../testing/law/helpers.js'
 import { joined } from '../src/encoding.js'
@@ -287,11 +287,11 @@ test('a loop may write: it gets the keys that were there and still are, with the
   expect(result).toEqual([seen, ['__proto__', 'a', 'b/1', 'b/1+', 'b/3', 'b/3+', 'c'], 7, 1, 10])
 })
 
-test('the state is that of a Map, and each snapshot shows it as of its call', () => {
+test('the state is that of a Map, and each snapshot shows it as of its call', async () => {
   const range = fc.tuple(fc.nat(400), fc.nat(150), fc.boolean())
   const commands = fc.array(fc.tuple(fc.array(range, { maxLength: 3 }), fc.boolean()), { minLength: 10, maxLength: 20 })
   const inOrder = (map: Map<string, unknown>) => [...map].sort(([a], [b]) => (a < b ? -1 : 1))
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (all) => {
       const { law, command } = setUp()
       const model = new Map<string, unknown>()

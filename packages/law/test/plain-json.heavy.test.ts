@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf } from '../../../testing/law/helpers.js'
 import { anyCharacter } from '../../../testing/property-tests.js'
 import { isCostlyJson } from '../src/encoding.js'
@@ -80,8 +80,8 @@ describe('reading', () => {
 describe('writing', () => {
   const isWrittenRight = (json: unknown) => Buffer.from(JSON.stringify(json)).equals(encodeJson(json))
 
-  test('any data gives the bytes of JSON.stringify, which are not misread', () => {
-    fc.assert(
+  test('any data gives the bytes of JSON.stringify, which are not misread', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ stringUnit: anyCharacter }), fc.maxSafeInteger(), (a, b) => {
         const json = { none: undefined, a, b, list: [undefined, -0, Number.NaN] }
         expect(isWrittenRight(json)).toBe(true)

@@ -33,7 +33,6 @@ export const inBackground = <T>(start: () => T): T => start()
 export const asyncStorage = <Store>(): {
   run<T>(store: Store, start: () => T): T
   getStore(): Store | undefined
-  disable(): void
 } | null => null
 
 /**

@@ -197,7 +197,7 @@ export interface Listener {
 
 /** Why listening failed. `code` is Node's error code. */
 export interface ListenError extends Error {
-  readonly code?: string | undefined
+  readonly code?: string
 }
 
 /** Makes connections: over WebSocket, in memory, or in a simulation. */

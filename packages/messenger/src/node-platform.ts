@@ -52,19 +52,4 @@ const background = new AsyncResource('paxon')
 export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)
 
 /** @internal */
-export const asyncStorage: typeof browserStorage = <Store>() => {
-  const storage = new AsyncLocalStorage<Store>()
-  return {
-    run: <T>(store: Store, start: () => T) => storage.run(store, start),
-    getStore: () => storage.getStore(),
-    disable() {
-      // Under Bun 1.3, turning a storage off hangs or crashes the process.
-      if (process.versions.bun !== undefined) return
-      try {
-        storage.disable()
-      } catch {
-        // Cloudflare's workerd cannot turn a storage off.
-      }
-    },
-  }
-}
+export const asyncStorage: typeof browserStorage = <Store>() => new AsyncLocalStorage<Store>()

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { inTime } from '../../../testing/messenger/port.js'
 import { limitExchange, ManualClock, systemClock } from '../src/index.js'
 import { realTime } from '../src/real-time.js'
@@ -31,7 +31,7 @@ describe('the system clock', () => {
     expect(called).toBe(false)
   })
 
-  test('a time that is already over gives setTimeout no negative delay, of which Node 24 warns', async () => {
+  test('a time that is already over gives setTimeout no negative delay, of which Node warns', async () => {
     const setTimer = jest.spyOn(realTime(), 'setTimeout')
     const called = new Promise<void>((resolve) => systemClock.after(-0.5, resolve))
     const delays = setTimer.mock.calls.map(([, ms]) => ms)
@@ -77,8 +77,8 @@ test('an exchange gets exactly its time from a program that is not busy', () => 
 })
 
 describe('the manual clock', () => {
-  test('timers fire in the order of their times, then in the order they were set, each at its own time', () => {
-    fc.assert(
+  test('timers fire in the order of their times, then in the order they were set, each at its own time', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20)), (delays) => {
         const clock = new ManualClock()
         const fired: [number, number][] = []

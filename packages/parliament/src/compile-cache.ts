@@ -1,17 +1,16 @@
 import { lstatSync, mkdirSync } from 'node:fs'
-import Module from 'node:module'
+import { enableCompileCache } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /**
- * Enables the compile cache of Node 22 and later, for a faster next start. Only the command line calls this, since the
+ * Enables Node's compile cache, for a faster next start. Only the command line calls this, since the
  * setting is process-wide. Without a writable folder, the program merely starts more slowly.
  */
 export function useCompileCache(): void {
-  const enable: unknown = Reflect.get(Module, 'enableCompileCache')
-  if (typeof enable !== 'function' || process.env.NODE_DISABLE_COMPILE_CACHE !== undefined) return
+  if (process.env.NODE_DISABLE_COMPILE_CACHE !== undefined) return
   const folder = privateFolder(tmpdir())
-  if (folder !== null) enable(folder)
+  if (folder !== null) enableCompileCache(folder)
 }
 
 /**

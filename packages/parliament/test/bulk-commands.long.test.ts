@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { Citizen, type HistoryChange, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { eventually } from '../../../testing/eventually.js'
 import { parliament as runLine, workInTemporaryFolder } from './in-process.js'
 

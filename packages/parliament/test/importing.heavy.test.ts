@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { anyCharacter } from '../../../testing/property-tests.js'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
 import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.js'
@@ -72,13 +72,13 @@ test.each(FILES)('%s is read alike, however it was saved', (_, format, text) => 
   expect(read(text, null, 'app/')).toEqual(MEANT.map(([key, value]) => [`app/${key}`, value]))
 })
 
-test('whatever list --json prints comes back as it was', () => {
+test('whatever list --json prints comes back as it was', async () => {
   const value = fc.oneof(fc.string({ unit: anyCharacter }), fc.constantFrom('C:\temp', '\ud800', '\0'))
   const entries = fc.uniqueArray(fc.tuple(fc.string({ unit: anyCharacter, minLength: 1 }), value), {
     minLength: 1,
     selector: ([key]) => key,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(entries, (all) => {
       expect(read(all.map(([key, value]) => `${JSON.stringify({ key, value, version: 1 })}\n`).join(''))).toEqual(all)
     }),

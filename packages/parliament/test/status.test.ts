@@ -1,7 +1,7 @@
 import { nameOf } from '@paxon/synod'
 import { standingOf } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
-import { isNodeTooOld, wantsColours } from '../src/output/print-and-exit-codes.js'
+import { wantsColours } from '../src/output/print-and-exit-codes.js'
 import type { PriestAddresses } from '../src/settings/priests.js'
 import { type StatusAnswer, type StatusLine, statusLines, untoldLine } from '../src/survey/ask-all-priests.js'
 import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/survey/status-table.js'
@@ -350,12 +350,6 @@ describe('of two parliaments that both have an alpha and a beta', () => {
       ['beta', near.beta, null],
     ])
   })
-})
-
-test('npm lets an older Node run the program, which then names the versions to install', () => {
-  const isTooOld = ['v18.20.5', 'v20.18.3', 'v21.7.0', 'v22.11.0'].map(isNodeTooOld)
-  expect(isTooOld).toEqual([true, true, true, true])
-  expect(['v20.19.0', 'v22.12.0', 'v23.1.0', 'v24.0.0'].some(isNodeTooOld)).toBe(false)
 })
 
 test('the table says how far a priest has got with its state', () => {

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { anyCharacter } from '../../../testing/property-tests.js'
 import { god } from '../src/commands/god.js'
@@ -208,9 +208,9 @@ test.each<[string | Buffer, RegExp]>([
   expect(await parliament(TRANSACT, { stdin: text })).toEqual(refused(new RegExp(`stdin .*${why.source}`)))
 })
 
-test('what a program writes as JSON is read as JSON.parse reads it', () => {
+test('what a program writes as JSON is read as JSON.parse reads it', async () => {
   const texts = ['a:\nb: 1', 'A:\n  b', 'C:\\temp\nD:\\new', '// a,]']
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.jsonValue({ maxDepth: 5, stringUnit: anyCharacter }), fc.constant(texts)), (value) => {
       const text = JSON.stringify(value, null, '\t')
       expect(inputJson(Buffer.from(text))).toEqual(JSON.parse(text))

@@ -1,6 +1,6 @@
 const MIB = 2 ** 20
-/** The largest semi-space that a supported Node chooses by itself, MiB. The young generation has three of them. */
-const SEMI_SPACE_MIB = 64
+/** The largest semi-space that Node chooses by itself, MiB. The young generation has three of them. */
+const SEMI_SPACE_MIB = 32
 
 export interface HeapFacts {
   /** V8's `heap_size_limit`, which is that of both generations together. */
@@ -15,7 +15,7 @@ export interface HeapFacts {
 
 /**
  * Estimates the size limit of V8's old generation, the part of the heap that holds long-lived data. V8 reports only the
- * total, which includes the young generation (up to 192 MiB on Node 24). The flags are not reliable either, since a
+ * total, which includes the young generation (up to 96 MiB). The flags are not reliable either, since a
  * program can change NODE_OPTIONS after starting. So this tries each possible setting, and takes the first that is
  * consistent with the total.
  */

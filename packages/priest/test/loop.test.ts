@@ -247,7 +247,7 @@ test('a follower that hears heartbeats needs no timer, and misses its president 
   /** @returns how often the timer has fired */
   const pass = (ms: number) => {
     let fired = 0
-    for (const end = bench.nowMs + ms; bench.nowMs < end; ) {
+    for (const end = bench.nowMs + ms; bench.nowMs < end;) {
       bench.nowMs += 1
       fired += bench.timers.filter(({ due }) => due <= bench.nowMs).length
       bench.fire()

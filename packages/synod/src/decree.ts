@@ -28,7 +28,7 @@ export interface Run {
  * no-ops follow a roll change, and they should cost no more than one decree.
  */
 export function forEachDecree({ from, decrees }: Run, call: (decree: Decree, from: number, to: number) => void): void {
-  for (let i = 0; i < decrees.length; ) {
+  for (let i = 0; i < decrees.length;) {
     const decree = decrees[i] ?? OLIVE_DAY
     let end = i + 1
     if (decree.length === 0) while (end < decrees.length && decrees[end]?.length === 0) end += 1

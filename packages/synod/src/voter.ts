@@ -105,7 +105,7 @@ export class Voter {
     for (const { from, to, value } of this.log.entriesWithin(first + 1)) {
       const { ballot, decree, passed } = value
       if (!passed && (ballot === null || compareBallots(ballot, message.ballot) >= 0)) continue
-      for (let number = from; number <= to; ) {
+      for (let number = from; number <= to;) {
         if (page.bytes > 0 && page.bytes + decree.length > bounds.pageBytes) {
           pages.push(page.close(message, passedTo, number - 1))
           bytes += page.bytes

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { NumberMap } from '../src/number-map.js'
 
 const far = fc.constantFrom(0, 1, 64, 65, 128, 4096, 65_536, 131_072, 2 ** 31, 2 ** 32, 2 ** 32 + 1, 2 ** 53 - 1)
@@ -9,8 +9,8 @@ const change = fc.oneof(
   fc.record({ do: fc.constantFrom('clear' as const), number: fc.constant(0) }),
 )
 
-test('it behaves like a Map, whatever the numbers', () => {
-  fc.assert(
+test('it behaves like a Map, whatever the numbers', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 300 }), (changes) => {
       const model = new Map<number, string>()
       const map = new NumberMap<string>()

@@ -1,5 +1,5 @@
 import { OLIVE_DAY } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   godMessage,
   joined,
@@ -37,8 +37,8 @@ test('olive-day decrees at the end of a run take no room, so those that follow a
   expect(decodePeerFrame(frame).messages).toEqual([page])
 })
 
-test('each message of the protocol is decoded as it was encoded', () => {
-  fc.assert(
+test('each message of the protocol is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(message, (said) => {
       expect(decodePeerFrame(joined(encodePeerFrame({ messages: [said], forwarded: [] })))).toEqual({
         messages: [said],
@@ -49,24 +49,24 @@ test('each message of the protocol is decoded as it was encoded', () => {
   )
 })
 
-test('a frame between priests keeps its messages, what it forwards, and the order of both', () => {
-  fc.assert(
+test('a frame between priests keeps its messages, what it forwards, and the order of both', async () => {
+  await fc.assert(
     fc.property(peerFrame, (frame) => {
       expect(decodePeerFrame(joined(encodePeerFrame(frame)))).toEqual(frame)
     }),
   )
 })
 
-test('the hello of a peer is decoded as it was encoded', () => {
-  fc.assert(
+test('the hello of a peer is decoded as it was encoded', async () => {
+  await fc.assert(
     fc.property(peerHello, (hello) => {
       expect(decodeHello(joined(encodeHello(hello)))).toEqual(hello)
     }),
   )
 })
 
-test('requests of citizens and replies to them are decoded as they were encoded', () => {
-  fc.assert(
+test('requests of citizens and replies to them are decoded as they were encoded', async () => {
+  await fc.assert(
     fc.property(
       fc.array(request, { minLength: 1, maxLength: 6 }),
       fc.array(reply, { minLength: 1, maxLength: 6 }),
@@ -79,8 +79,8 @@ test('requests of citizens and replies to them are decoded as they were encoded'
   )
 })
 
-test('messages to and from god are decoded as they were encoded', () => {
-  fc.assert(
+test('messages to and from god are decoded as they were encoded', async () => {
+  await fc.assert(
     fc.property(godMessage, (said) => {
       expect(decodeGodMessage(joined(encodeGodMessage(said)))).toEqual(said)
     }),
@@ -116,9 +116,9 @@ test('a frame may be a view into a larger buffer', () => {
   })
 })
 
-test('the version used is the highest that both sides speak', () => {
+test('the version used is the highest that both sides speak', async () => {
   const range = fc.tuple(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 1, max: 6 }))
-  fc.assert(
+  await fc.assert(
     fc.property(range, range, (theirs, ours) => {
       const speaks = ([low, high]: readonly [number, number], version: number) => low <= version && version <= high
       const both = [6, 5, 4, 3, 2, 1].filter((version) => speaks(theirs, version) && speaks(ours, version))
@@ -127,8 +127,8 @@ test('the version used is the highest that both sides speak', () => {
   )
 })
 
-test('a challenge and a proof are decoded as they were encoded, and nothing may follow them', () => {
-  fc.assert(
+test('a challenge and a proof are decoded as they were encoded, and nothing may follow them', async () => {
+  await fc.assert(
     fc.property(proofMessage, (said) => {
       const frame = joined(encodeProofMessage(said))
       expect(decodeProofMessage(frame)).toEqual(said)

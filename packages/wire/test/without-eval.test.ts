@@ -1,3 +1,5 @@
+/** zod compiles a schema only after a few uses. */
+const USES = 10
 /** `Function` with a record of the code that was compiled. */
 const compiled: string[] = []
 const { Function: original } = globalThis
@@ -18,8 +20,10 @@ test('no schema compiles code, which a page with a strict content security polic
   jest.isolateModules(() => {
     const { decodeRequests, encodeRequests, statusSchema } = require('../src/index.js')
     const [frame] = encodeRequests([{ type: 'status', id: 1 }])
-    expect(decodeRequests(Buffer.concat([frame].flat()))).toEqual([{ type: 'status', id: 1 }])
-    expect(statusSchema.safeParse({}).success).toBe(false)
+    for (let use = 0; use < USES; use++) {
+      expect(decodeRequests(Buffer.concat([frame].flat()))).toEqual([{ type: 'status', id: 1 }])
+      expect(statusSchema.safeParse({}).success).toBe(false)
+    }
     expect(compiled).toEqual([])
   })
 })
@@ -28,7 +32,8 @@ test('the schemas of the program itself may still be compiled', () => {
   jest.isolateModules(() => {
     require('../src/index.js')
     const z = require('zod')
-    z.object({ a: z.string() }).parse({ a: 'text' })
+    const schema = z.object({ a: z.string() })
+    for (let use = 0; use < USES; use++) schema.parse({ a: 'text' })
     expect(compiled).not.toEqual([])
   })
 })

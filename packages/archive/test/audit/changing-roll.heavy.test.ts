@@ -144,7 +144,7 @@ describe('after changes of the roll', () => {
       const bytes = Buffer.from(change(Buffer.from(disk.read(path, 0, disk.size(path))).toString()))
       disk.remove(path)
       const file = disk.create(path)
-      for (let at = 0; at < bytes.length; ) at += file.write(bytes.subarray(at), at)
+      for (let at = 0; at < bytes.length;) at += file.write(bytes.subarray(at), at)
     }
     return audited(disk).violations.map(({ text }) => text)
   }

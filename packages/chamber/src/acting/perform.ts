@@ -80,7 +80,7 @@ class Performance {
   }
 
   record(): Recording {
-    for (let isOver = false; this.recording.length < FRAMES_MAX; ) {
+    for (let isOver = false; this.recording.length < FRAMES_MAX;) {
       const act = this.acts[0]
       if (act !== undefined && act.at <= this.recording.length) {
         this.acts.shift()

@@ -56,7 +56,7 @@ export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise
   const { prefix, level, known, ballot, now } = question
   /** The version of each key, and null for a folder. */
   const found = new Map<string, number | null>()
-  for (let from = question.from; found.size <= ROWS; ) {
+  for (let from = question.from; found.size <= ROWS;) {
     const range = from === null ? { prefix } : { prefix, from }
     const { entries, next } = await citizen.page(range, { values: false, limit: ROWS + 1, level })
     const hasFolders = from !== null || entries.length > ROWS

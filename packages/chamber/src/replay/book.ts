@@ -14,7 +14,7 @@ const NUMBERS_MAX = 64
  */
 export function replayBook(book: string): Recording | null {
   const lines: BookLine[] = []
-  for (let start = 0; start < book.length && lines.length < LINES_MAX; ) {
+  for (let start = 0; start < book.length && lines.length < LINES_MAX;) {
     const end = book.indexOf('\n', start)
     const line = parseLine(book.slice(start, end < 0 ? undefined : end))
     if (line !== null) lines.push(line)

@@ -52,7 +52,7 @@ class SteadyPriest {
 
   async pass(count: number): Promise<void> {
     const begin = performance.now()
-    for (let sent = 0; sent < count; ) {
+    for (let sent = 0; sent < count;) {
       await new Promise((resolve) => setTimeout(resolve, BATCH_MS))
       const due = Math.min(count, Math.floor(((performance.now() - begin) * RATE) / 1_000))
       const replies: CitizenReply[] = []

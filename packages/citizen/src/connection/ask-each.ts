@@ -1,6 +1,6 @@
 import { askOnePriest, isShutOut, type PriestAnswer } from '@paxon/messenger'
 import type { CitizenReply, CitizenRequest, PriestStatus } from '@paxon/wire'
-import { settleable, whenAborted } from '../signals.js'
+import { whenAborted } from '../signals.js'
 import type { SearchOptions } from './priest-search.js'
 
 interface Question {
@@ -31,7 +31,7 @@ export async function askEach(
   }
   const replies: CitizenReply[] = []
   const ask = async (url: string, place: number) => {
-    const { promise, resolve } = settleable()
+    const { promise, resolve } = Promise.withResolvers<void>()
     const where = {
       parliament: lastSeen.parliament ?? book.parliamentOf(url),
       record: Math.floor(first * 2 ** 16) + place,

@@ -40,7 +40,7 @@ export async function expire(
       await budget.awaitTurn(turn.begun, turn)
     }
     // Each attempt needs a read, since only reads report the key's lease.
-    for (let got = await read(); ; ) {
+    for (let got = await read(); ;) {
       const { decree, value, version, lease } = got
       if (value === null) {
         await checkHeld(parts.calls, fence, budget.rest())

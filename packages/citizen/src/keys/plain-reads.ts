@@ -83,8 +83,7 @@ export class PlainReads {
   }
 
   endRun(): void {
-    // Before Node 24, an enabled `AsyncLocalStorage` slows every promise in the process.
-    if (running.delete(this.#run) && running.size === 0) storage?.disable()
+    running.delete(this.#run)
   }
 
   /**

@@ -136,7 +136,7 @@ class UpdateCall {
 
   /** Updates the key starting from a committed state, and retries on conflicts. */
   async #lead(latest: KeyState): Promise<Updated> {
-    for (let old = latest; ; ) {
+    for (let old = latest; ;) {
       if (this.#namesLease && old.version !== this.#lastRead.version) old = await this.#read()
       const ending = await this.#runChange(old.value)
       if ('error' in ending) throw ending.error

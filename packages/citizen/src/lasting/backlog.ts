@@ -1,6 +1,5 @@
 import type { KeyChange } from '@paxon/law'
 import { cursorOf, placeOf } from '@paxon/wire'
-import { settleable } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 
 /** A backlog stops reading ahead at this many changes, or characters of values. */
@@ -48,8 +47,8 @@ export class Backlog {
   /** How many changes of the first buffered decree have already been handled. */
   #count: number
   readonly #size = { changes: 0, chars: 0 }
-  #arrival = settleable()
-  #room = settleable()
+  #arrival = Promise.withResolvers<void>()
+  #room = Promise.withResolvers<void>()
   #isOver = false
   readonly #watch: AsyncIterableIterator<WatchEvent, undefined>
   readonly #reading: Promise<void>
@@ -65,7 +64,7 @@ export class Backlog {
   async first(): Promise<WatchEvent | null> {
     while (!this.#isOver) {
       if (this.#events[0] !== undefined) return this.#events[0]
-      this.#arrival = settleable()
+      this.#arrival = Promise.withResolvers<void>()
       await this.#arrival.promise
     }
     await this.#reading
@@ -117,7 +116,7 @@ export class Backlog {
       this.#weigh(event, 1)
       this.#arrival.resolve()
       if (!this.#isFull || this.#isOver) continue
-      this.#room = settleable()
+      this.#room = Promise.withResolvers<void>()
       await this.#room.promise
     }
   }

@@ -10,7 +10,7 @@ import { wishFrom } from '../locks/lock-option-checks.js'
 import type { Watched } from '../options.js'
 import { checkFunction } from '../options.js'
 import type { Parts } from '../parts.js'
-import { anyOf, atMost, settleable, whenAborted } from '../signals.js'
+import { anyOf, atMost, whenAborted } from '../signals.js'
 import { topicFrom } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import { Consumer, progressOf } from './consumer.js'
@@ -75,7 +75,7 @@ export function consume(
   handle: Handle,
   options: ConsumeOptions = {},
 ): Consuming {
-  const [job, ready] = [new Job(), settleable()]
+  const [job, ready] = [new Job(), Promise.withResolvers<void>()]
   ready.promise.catch(() => {})
   const checkAndRun = async () =>
     await run(parts, job, orderFrom(parts, name, what, handle, options), options, ready.resolve)
@@ -144,7 +144,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   const [{ name }, { ttlMs, value, deadlineMs }] = [order, options]
   const { signal, detach } = anyOf([options.signal, parts.end.signal, job.signal])
   const lasting = { onError: order.listener, signal, ttlMs, deadlineMs }
-  const checked = settleable()
+  const checked = Promise.withResolvers<void>()
   let [forget, claim] = [() => {}, Promise.resolve()]
   parts.end.consumers.add(job)
   whenAborted(signal, () => parts.end.consumers.delete(job))

@@ -4,7 +4,7 @@ import { wishFrom } from '../locks/lock-option-checks.js'
 import { lockStatus } from '../locks/lock-status.js'
 import type { Watched } from '../options.js'
 import type { Parts } from '../parts.js'
-import { anyOf, settleable, whenAborted } from '../signals.js'
+import { anyOf, whenAborted } from '../signals.js'
 import type { Order } from './job.js'
 import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.js'
 
@@ -72,7 +72,7 @@ export async function claimInParliament(
       if (other > 0)
         throw new ParliamentError('LOCKED', `An instance for other keys also uses the name ${quoted(name)}.`)
       checked()
-      const over = settleable()
+      const over = Promise.withResolvers<void>()
       whenAborted(signal, over.resolve)
       await over.promise
       throw lockLostError(held)

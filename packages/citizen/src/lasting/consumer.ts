@@ -19,7 +19,7 @@ import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
 import { PlainReads } from '../keys/plain-reads.js'
 import { retryPauseMs } from '../retry-backoff.js'
-import { allOf, pause, settleable, whenAborted } from '../signals.js'
+import { allOf, pause, whenAborted } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from './backlog.js'
 import type { Load } from './batch-size.js'
@@ -101,8 +101,8 @@ export class Consumer {
   async #begin(): Promise<Progress> {
     const { parts, order, limits } = this.#term
     const { name, listener } = order
-    const stored = settleable()
-    void this.#job.storing.then(stored.resolve)
+    const stored = Promise.withResolvers<void>()
+    void this.#job.storing.then(() => stored.resolve())
     await stored.promise.finally(whenAborted(limits.signal, stored.resolve))
     const { value, decree } = await get(parts.calls, name, limits)
     const progress = progressOf(name, value ?? cursorOf(parts.search.lastSeen.parliament, decree))

@@ -12,7 +12,7 @@ import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
 import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
 import { checkCall } from '../options.js'
 import { type Era, PREMISES, Premise, restingOn } from '../premises.js'
-import { anyOf, settleable, whenAborted } from '../signals.js'
+import { anyOf, whenAborted } from '../signals.js'
 import type { OpenWatches } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import {
@@ -86,7 +86,7 @@ export function signalIn(options: unknown): AbortSignal | undefined {
 }
 
 /** A call of `set` whose value is not written yet. */
-interface Unwritten extends ReturnType<typeof settleable> {
+interface Unwritten extends PromiseWithResolvers<void> {
   readonly value: string
   isSent: boolean
   /** Whether a write of this value has ended with an unknown outcome. */
@@ -150,7 +150,7 @@ class KeptKey {
   set(value: string, signal?: AbortSignal): Promise<void> {
     if (this.#endError !== null) throw this.#endError('none')
     bodyOf(this.#writeOf(value, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
-    const call = { ...settleable(), value, isSent: false, isDoubtful: false }
+    const call = { ...Promise.withResolvers<void>(), value, isSent: false, isDoubtful: false }
     this.#unwritten.add(call)
     noteWrite(this.#key)
     this.#wake()
@@ -195,7 +195,7 @@ class KeptKey {
       .finally(() => this.#wake())
     try {
       while (!signal.aborted) {
-        const news = settleable()
+        const news = Promise.withResolvers<void>()
         this.#wake = news.resolve
         if (await this.#reconcile(lease, limits)) await news.promise
       }

@@ -68,7 +68,7 @@ export class Leaders {
   async *#leadersAmong(name: string, watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
     const events = watch()
     let shown: string | null | undefined
-    for (let event = await events.next(); !event.done; ) {
+    for (let event = await events.next(); !event.done;) {
       // `holders` is sorted by token.
       const [first] = event.value.holders
       const ended = () => first && this.#ended.get(termOf(name, first.lease, first.token))

@@ -339,7 +339,7 @@ export class LeaseRenewer {
     const sentAt = momentOf(this.#clock)
     for (const lease of leases) lease.askedAt = sentAt.now
     // The priest may truncate a long answer, and leave out the last leases. Loop until all are renewed.
-    for (let rest = leases; rest.length > 0; ) {
+    for (let rest = leases; rest.length > 0;) {
       const answered = await this.#renewFirst(rest.slice(0, RENEWED_MAX), sentAt)
       if (answered === 0) break
       rest = rest.slice(answered)

@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { settleable, whenAborted } from '../signals.js'
+import { whenAborted } from '../signals.js'
 
 /** The outcome that a finishing `runOnce` call reports to the calls queued behind it in this citizen. */
 export type Parting =
@@ -49,7 +49,7 @@ export class OnceQueues {
     const place: OncePlace = {
       isDue: () => !places.has(place) || first() === place,
       wait: async (ms, signal) => {
-        const { promise, resolve } = settleable()
+        const { promise, resolve } = Promise.withResolvers<void>()
         waiting.set(place, resolve)
         const endings = [
           ms < Number.POSITIVE_INFINITY ? this.#clock.after(ms, resolve) : undefined,

@@ -42,7 +42,7 @@ export async function planSync(
   /** The keys to read one by one, with the lengths of their values. */
   const toRead = new Map<string, number>()
   const unchanged: SeenKey[] = []
-  for (let after: string | null | undefined; after !== null; ) {
+  for (let after: string | null | undefined; after !== null;) {
     const { entries, next } = await citizen.page({ prefix }, { ...options, after })
     for (const entry of entries) {
       const { key, value, version } = entry

@@ -3,7 +3,6 @@ import { badRequest, type Level, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import { type Moment, msSince } from '../moment.js'
 import type { CallOptions } from '../options.js'
-import { settleable } from '../signals.js'
 import type { WatchEvent } from './watch-event.js'
 
 /** Options of `mirror`. */
@@ -91,8 +90,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
   readonly ready: Promise<void>
   readonly done: Promise<void>
   readonly #options: KeyMirrorOptions<Value>
-  readonly #readiness = settleable()
-  readonly #ending = settleable()
+  readonly #readiness = Promise.withResolvers<void>()
+  readonly #ending = Promise.withResolvers<void>()
   #state: 'new' | 'ready' | 'over' = 'new'
   /** What the program sees. */
   #shown = new Map<string, Value>()

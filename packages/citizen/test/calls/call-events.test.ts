@@ -105,7 +105,6 @@ test('what a citizen does in the background runs in the context of no caller', a
     )
   expect([ofWork, await changed, ...contexts]).toStrictEqual(['ada', undefined, undefined, undefined])
   await held.release()
-  caller.disable()
 })
 
 test('examples/tracing makes a span of each call, as a child of the span of its caller', async () => {

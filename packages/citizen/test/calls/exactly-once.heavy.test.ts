@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { errorReply, FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.js'
 import { World } from '../../../../testing/citizen/world.js'
 

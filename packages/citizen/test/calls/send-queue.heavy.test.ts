@@ -1,5 +1,5 @@
 import { ROUND_TRIP_MS } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   errorReply,
   FakeParliament,
@@ -54,8 +54,8 @@ describe('OwnSession', () => {
     expect([session.acked, session.takeSeq(), session.hasRoomForRelease]).toEqual([2, 1026, false])
   })
 
-  test('in whatever order petitions are settled, acked is what a naive count gives', () => {
-    fc.assert(
+  test('in whatever order petitions are settled, acked is what a naive count gives', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([1, 2, 3, 4, 5, 6, 7, 8], { minLength: 0 }), (order) => {
         const session = new OwnSession(1)
         for (let i = 0; i < 8; i++) session.takeSeq()

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { inspect } from 'node:util'
 import type { Network } from '@paxon/messenger'
 import { readUrl, writeUrl } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { FakeParliament, FakePriest, forwardsTo } from '../../../../testing/citizen/fake-priest.js'
 import { World } from '../../../../testing/citizen/world.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
@@ -23,8 +23,8 @@ const failureOf = (url: string): Error => {
   throw new Error('the URL was taken')
 }
 
-test('a URL keeps any secret, has no special character, and shows other tools the secret as its password', () => {
-  fc.assert(
+test('a URL keeps any secret, has no special character, and shows other tools the secret as its password', async () => {
+  await fc.assert(
     fc.property(
       fc.string({ unit: anyCharacter, minLength: 1 }),
       fc.shuffledSubarray(AT, { minLength: 1 }),

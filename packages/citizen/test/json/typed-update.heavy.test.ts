@@ -1,5 +1,5 @@
 import { type Citizen, InvalidValue, type StandardSchema } from '@paxon/citizen'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import * as v from 'valibot'
 import { z } from 'zod'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'

@@ -36,7 +36,7 @@ async function setUp(clients: number, delayMs = 2) {
   /** Repeats a call for `ms`. @returns how long each has taken */
   const repeat = async (call: () => Promise<unknown>, ms: number) => {
     const tookMs: number[] = []
-    for (const end = clock.now() + ms; clock.now() < end; ) {
+    for (const end = clock.now() + ms; clock.now() < end;) {
       const begunAt = clock.now()
       tookMs.push((await call().then(() => clock.now())) - begunAt)
     }
@@ -136,7 +136,7 @@ test('a call that loses once asks for no turn', async () => {
 test('a loop around cas, which asks for no turn, still commits among calls that do', async () => {
   const { ada, all, done, repeat } = await setUp(9)
   const swap = async () => {
-    for (let { value } = await ada.get('n'); ; ) {
+    for (let { value } = await ada.get('n'); ;) {
       const swapped = await ada.cas('n', { if: `${value}`, to: plusOne(value) })
       if (swapped.ok) return
       value = swapped.value

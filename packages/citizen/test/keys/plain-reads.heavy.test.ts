@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Citizen, Tx } from '@paxon/citizen'
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
@@ -280,23 +279,4 @@ describe('in consume', () => {
     expect(await read('k')).toBe('bob')
     expect(await soon(ended)).toMatchObject(REFUSED)
   })
-
-  test('the storage is off while no handler runs', async () => {
-    const disable = jest.spyOn(AsyncLocalStorage.prototype, 'disable')
-    const { runs } = await consumeBesideRival((ada) => ada.get('k'))
-    expect(disable).toHaveBeenCalledTimes(runs)
-    disable.mockRestore()
-  })
-})
-
-test('the storage is turned off after the last call, also if its function hangs', async () => {
-  const { island, ada, soon } = await twoPrograms()
-  const disable = jest.spyOn(AsyncLocalStorage.prototype, 'disable')
-  const hanging = ada.atomically(() => new Promise(() => {}), { deadlineMs: 200 }).catch(({ reason }) => reason)
-  await soon(ada.atomically((tx) => tx.put('k', '')))
-  const before = disable.mock.calls.length
-  await island.pass(300)
-  const after = disable.mock.calls.length
-  disable.mockRestore()
-  expect([before, await hanging, after]).toEqual([0, 'late-function', 1])
 })

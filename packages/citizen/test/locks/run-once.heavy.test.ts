@@ -227,7 +227,7 @@ describe('many callers with one name', () => {
       return context.run(i, () => codeOf(ada.runOnce('job', work, { value: `caller ${i}` })))
     }
     const result = [2, 2, 'caller 2']
-    const all = await end(Promise.all(times(4, call))).finally(() => context.disable())
+    const all = await end(Promise.all(times(4, call)))
     expect(all).toEqual(['error 0', 'error 1', { ran: true, result }, { ran: false, result }])
   })
 

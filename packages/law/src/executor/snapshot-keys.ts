@@ -71,7 +71,7 @@ export class SnapshotKeys {
   }
 
   private async *piecesFrom(offset: number): AsyncGenerator<Uint8Array, undefined> {
-    for (let at = offset; at < this.bytes; ) {
+    for (let at = offset; at < this.bytes;) {
       const piece = await this.readAt(at)
       if (piece.length === 0) throw notASnapshot('it ends too early')
       at += piece.length

@@ -208,7 +208,7 @@ export class Leases {
     const prefixOf = (name: string) => prefixes.find((prefix) => name.startsWith(prefix))
     if (this.living.get(lease)?.locks.some((name) => prefixOf(name) === undefined)) return false
     // A lease may have a million keys, so check one key per prefix and skip the rest of that prefix.
-    for (let sortKey = ''; ; ) {
+    for (let sortKey = ''; ;) {
       const [next] = this.owned.keys({ lease, sortKey })
       if (next?.lease !== lease) return true
       const prefix = prefixOf(keyOf(next.sortKey))
@@ -474,7 +474,7 @@ function placeFor(request: AnyLockRequest): Place {
 /** Returns the index at which `name` is or belongs in the sorted list. */
 function placeAmong(names: readonly string[], name: string): number {
   let from = 0
-  for (let to = names.length; from < to; ) {
+  for (let to = names.length; from < to;) {
     const middle = (from + to) >> 1
     if ((names[middle] ?? '') < name) from = middle + 1
     else to = middle

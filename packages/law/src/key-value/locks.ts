@@ -194,7 +194,7 @@ export class Locks {
     const first = this.nextFor(name, lock)
     if (first === undefined || (!first.shared && lock.holders.at(-1)?.token === now.number)) return lock
     const granted: LockHolder[] = []
-    for (let next: Place | undefined = first; next !== undefined; ) {
+    for (let next: Place | undefined = first; next !== undefined;) {
       this.queues.remove(name, next.lease)
       granted.push(holding(next, now))
       next = first.shared && lock.holders.length + granted.length < PERMITS_MAX ? this.queues.first(name) : undefined

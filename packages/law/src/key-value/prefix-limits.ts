@@ -119,7 +119,7 @@ export class PrefixLimits {
   private innermost(key: string): Counted | undefined {
     const { limits } = this
     let last: Counted | undefined
-    for (let from = 0, to = limits.length; from < to; ) {
+    for (let from = 0, to = limits.length; from < to;) {
       const middle = (from + to) >> 1
       const limit = limits[middle]
       if (limit === undefined || limit.prefix > key) to = middle

@@ -43,7 +43,7 @@ const CUT_OFF = 'a line is cut off or not UTF-8'
 
 /** Parses complete lines. Many are decoded together, since the decoder's call overhead exceeds the cost of a line. */
 export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<readonly unknown[], undefined> {
-  for (let from = 0; from < snapshot.length; ) {
+  for (let from = 0; from < snapshot.length;) {
     const end = snapshot.indexOf(LINE_END, Math.min(from + PIECE_BYTES, snapshot.length - 1))
     const lines = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
     if (lines === null) throw wrong(CUT_OFF)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   bytesOf,
   CountingLaw,
@@ -36,8 +36,8 @@ describe.each<[string, () => Law]>([
   ['key-value', () => new KeyValueLaw()],
   ['counting', () => new CountingLaw()],
 ])('the %s law depends on its decrees alone', (_, make) => {
-  test('applied twice, once restored half way: equal digests and snapshots at each number', () => {
-    fc.assert(
+  test('applied twice, once restored half way: equal digests and snapshots at each number', async () => {
+    await fc.assert(
       fc.property(fc.array(decree, { maxLength: 40 }), fc.nat(40), (decrees, half) => {
         const first = new Parliament(make())
         let second = new LawExecutor(make())
@@ -58,8 +58,8 @@ describe.each<[string, () => Law]>([
   })
 })
 
-test('the order in which keys came does not show in a snapshot', () => {
-  fc.assert(
+test('the order in which keys came does not show in a snapshot', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.string({ minLength: 1, maxLength: 3, unit: anyCharacter }), { maxLength: 12 }),
       (keys) => {
@@ -184,8 +184,8 @@ function plainly(bytes: readonly number[]): string {
   return [a, b].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join('')
 }
 
-test('bytes short and long, wherever they lie in a buffer, change the digest in the same way', () => {
-  fc.assert(
+test('bytes short and long, wherever they lie in a buffer, change the digest in the same way', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(7), (bytes, offset) => {
       const around = new Uint8Array(bytes.length + offset + 3).fill(0xaa)
       around.set(bytes, offset)

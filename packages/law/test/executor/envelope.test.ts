@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf } from '../../../../testing/law/helpers.js'
 import {
   decodeEnvelope,
@@ -42,8 +42,8 @@ const nearly = fc
     return bytes
   })
 
-test('an envelope is read back as it was written', () => {
-  fc.assert(
+test('an envelope is read back as it was written', async () => {
+  await fc.assert(
     fc.property(anyEnvelope, (envelope) => {
       const bytes = encodeEnvelope(envelope)
       expect(decodeEnvelope(bytes)).toEqual(envelope)
@@ -54,8 +54,8 @@ test('an envelope is read back as it was written', () => {
   )
 })
 
-test('any bytes are null or the one encoding of an envelope, and readTime says the same', () => {
-  fc.assert(
+test('any bytes are null or the one encoding of an envelope, and readTime says the same', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 60 }), nearly), (bytes) => {
       const envelope = decodeEnvelope(bytes)
       expect(readTime(bytes)).toBe(envelope === null ? null : timeOf(envelope))

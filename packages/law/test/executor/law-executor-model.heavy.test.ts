@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CountingLaw, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
 import { type DecreeOutcome, decodeEnvelope, LawExecutor, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from '../../src/index.js'
 
@@ -86,8 +86,8 @@ function compare(before: readonly Uint8Array[], decrees: readonly Uint8Array[], 
   }
 }
 
-test('as the naive executor: few sessions, restored from a snapshot at any decree', () => {
-  fc.assert(
+test('as the naive executor: few sessions, restored from a snapshot at any decree', async () => {
+  await fc.assert(
     fc.property(fc.array(anyDecree(fc.nat(8), smallSeq), { maxLength: 60 }), fc.nat(60), (decrees, restartAt) =>
       compare([opening(), opening()], decrees, restartAt),
     ),
@@ -95,9 +95,9 @@ test('as the naive executor: few sessions, restored from a snapshot at any decre
   )
 })
 
-test('as the naive executor: a session that is nearly full', () => {
+test('as the naive executor: a session that is nearly full', async () => {
   const filling = Array.from({ length: UNACKED_ANSWERS_MAX - 3 }, (_, i) => petition(1, i + 1, 'x'))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anyDecree(fc.constantFrom(1, 1, 1, 2), fc.oneof(smallSeq, highSeq)), { maxLength: 25 }),
       fc.nat(25),
@@ -107,9 +107,9 @@ test('as the naive executor: a session that is nearly full', () => {
   )
 })
 
-test('as the naive executor: as many sessions as there may be', () => {
+test('as the naive executor: as many sessions as there may be', async () => {
   const openings = Array.from({ length: SESSIONS_MAX - 2 }, () => opening())
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         anyDecree(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   bytesOf,
   CountingLaw,
@@ -381,7 +381,7 @@ test('a snapshot cut anywhere before the part of the law is none', () => {
     expect(() => new LawExecutor(new CountingLaw()).restore(snapshot.slice(0, end))).toThrow('the bytes end too early')
 })
 
-test('bytes that are no snapshot, or one of a later feature level, are refused, and the state is as before', () => {
+test('bytes that are no snapshot, or one of a later feature level, are refused, and the state is as before', async () => {
   const parliament = new Parliament(new KeyValueLaw())
   parliament.passAll([opening(), put(1, 1, 'k', 'v'), put(1, 2, 'l', 'w'), opening()])
   const { executor } = parliament
@@ -395,7 +395,7 @@ test('bytes that are no snapshot, or one of a later feature level, are refused, 
       return bytes
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(damaged, (bytes) => {
       const copy = new LawExecutor(new KeyValueLaw())
       copy.restore(snapshot)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   bytesOf,
   CountingLaw,
@@ -84,8 +84,8 @@ const anyDecree = fc.oneof(
 )
 const manyDecrees = fc.array(anyDecree, { maxLength: 60 })
 
-test('pieces that are drawn between later decrees are the snapshot of the call, and restore all answers', () => {
-  fc.assert(
+test('pieces that are drawn between later decrees are the snapshot of the call, and restore all answers', async () => {
+  await fc.assert(
     fc.property(manyDecrees, manyDecrees, fc.integer({ min: 1, max: 9 }), (before, after, pause) => {
       const saved = new LawExecutor(new KeyValueLaw(), FIRST)
       const twin = new LawExecutor(new KeyValueLaw(), FIRST)
@@ -133,11 +133,11 @@ function addInPieces(restoring: Restoring, bytes: Uint8Array, sizes: readonly nu
   }
 }
 
-test('a state that is restored in pieces of any size is the same, and nothing changes before the last', () => {
+test('a state that is restored in pieces of any size is the same, and nothing changes before the last', async () => {
   const anySizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 10, max: 70_000 })), {
     minLength: 1,
   })
-  fc.assert(
+  await fc.assert(
     fc.property(manyDecrees, manyDecrees, anySizes, (before, after, sizes) => {
       const saved = new LawExecutor(new KeyValueLaw(), FIRST)
       for (const decree of [opening(), opening(), opening(), ...before]) saved.apply(saved.number + 1, decree)

@@ -16,7 +16,7 @@ async function find(key: string, bytes = whole, length = bytes.length) {
     pieces += 1
     return bytes.subarray(offset, offset + PIECE_BYTES)
   })
-  for (let offset = await keys.seek(key); offset < length; )
+  for (let offset = await keys.seek(key); offset < length;)
     for (const { saved, end } of await keys.keysAt(offset)) {
       if (saved !== null && saved[0] >= key) return { found: saved[0], pieces }
       offset = end

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { textOf } from '../../../../testing/law/helpers.js'
 import { anyCharacter } from '../../../../testing/property-tests.js'
 import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
@@ -13,8 +13,8 @@ const highText = fc.string({
   unit: fc.constantFrom('a', '\ud7ff', '\ue000', '\uffff', '😀'),
 })
 
-test('keys are in the order of their bytes in UTF-8, and come out as they went in', () => {
-  fc.assert(
+test('keys are in the order of their bytes in UTF-8, and come out as they went in', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.oneof(anyText, highText), { maxLength: 20 }), (keys) => {
       const entries = new Entries()
       for (const [i, key] of keys.entries()) entries.set(key, undefined, 'v', i + 1, 1)
@@ -30,7 +30,7 @@ const linesOf = (law: KeyValueLaw) => textOf(law.snapshot()).split('\n').slice(1
 const linesOfMap = (map: ReadonlyMap<string, readonly [string, number]>) =>
   [...map].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, [value, version]]) => JSON.stringify([key, value, version]))
 
-test('a copy and its original never change each other, whatever each carries out', () => {
+test('a copy and its original never change each other, whatever each carries out', async () => {
   const anyStep = fc.record({
     law: fc.nat(),
     copy: fc.boolean(),
@@ -40,7 +40,7 @@ test('a copy and its original never change each other, whatever each carries out
     count: fc.nat(400),
     deletes: fc.constantFrom(false, false, true),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyStep, { minLength: 5, maxLength: 25 }), (steps) => {
       const sides = [{ law: new KeyValueLaw(), map: new Map<string, readonly [string, number]>() }]
       let number = 0
@@ -76,12 +76,12 @@ function fail(): never {
   throw new Error('there is always a law')
 }
 
-test('a tree that was loaded behaves like one that was filled key by key, and so do their copies', () => {
+test('a tree that was loaded behaves like one that was filled key by key, and so do their copies', async () => {
   const anyKey = fc.nat(300)
   const anyKeys = fc.array(anyKey, { size: 'large' })
   const ascending = anyKeys.map((keys) => [...new Set(keys)].sort((a, b) => a - b))
   const anyWrites = fc.array(fc.tuple(anyKey, fc.boolean()), { size: 'medium' })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(ascending, anyKeys), anyWrites, (keys, writes) => {
       const [loaded, filled] = [
         new Tree<number, number>((a, b) => a - b, 4),

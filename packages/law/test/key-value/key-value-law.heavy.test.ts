@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf, inquireOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
 import { anyCharacter } from '../../../../testing/property-tests.js'
 import {
@@ -189,8 +189,8 @@ const anyCommand = fc.oneof(
   fc.record({ op: fc.constant('ifAbsent'), key: anyKey, to: anyValue }),
 )
 
-test('as a naive law that searches a list, with odd keys, restored after each decree', () => {
-  fc.assert(
+test('as a naive law that searches a list, with odd keys, restored after each decree', async () => {
+  await fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 20 }), (commands) => {
       let law = new KeyValueLaw()
       let list: { key: string; value: string; version: number }[] = []
@@ -237,7 +237,7 @@ test('as a naive law that searches a list, with odd keys, restored after each de
   )
 })
 
-test('any bytes and any JSON get an answer, as decree and as question', () => {
+test('any bytes and any JSON get an answer, as decree and as question', async () => {
   const fields = fc.record(
     {
       op: fc.constantFrom('put', 'delete', 'cas', 'get', 1),
@@ -257,7 +257,7 @@ test('any bytes and any JSON get an answer, as decree and as question', () => {
   )
   const law = new KeyValueLaw()
   let number = 0
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes, (bytes) => {
       number++
       expect(typeof jsonOf(law.apply(bytes, number))).toBe('object')
@@ -398,12 +398,12 @@ describe('snapshots', () => {
   })
 })
 
-test('a put that is written and read without a parser is what a parser makes of it', () => {
+test('a put that is written and read without a parser is what a parser makes of it', async () => {
   const text = fc.oneof(
     fc.string({ unit: anyCharacter, maxLength: 12 }),
     fc.constantFrom('', '"', '\\', '\u0000', '\ud800', '\u2028', 'é'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (key, value) => {
       fc.pre(key.length > 0)
       const json = JSON.stringify({ op: 'put', key, value })

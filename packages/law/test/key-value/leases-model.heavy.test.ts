@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Change, Condition, TransactOperation } from '../../src/index.js'
 import { Store } from './store.js'
 
@@ -180,8 +180,8 @@ function stateOfNaive(naive: NaiveStore, number: number): ReturnType<typeof stat
   }
 }
 
-test('as a naive store that searches lists; restored from a snapshot at any decree; changes add up to the state', () => {
-  fc.assert(
+test('as a naive store that searches lists; restored from a snapshot at any decree; changes add up to the state', async () => {
+  await fc.assert(
     fc.property(fc.array(anyStep, { minLength: 5, maxLength: 50 }), fc.nat(50), (steps, restartAt) => {
       let store = new Store()
       const naive = new NaiveStore()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
 import { attachedBytes, encodeAttached } from '../../src/attached-texts.js'
 import {
@@ -65,7 +65,7 @@ test.each<[ListRange, string[]]>([
 test('pages join to the whole list; only `next` says whether there is more', () => {
   const store = filled('a', 'b', 'c', 'd')
   const pages: string[][] = []
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page = store.list({ limit: 2, after }) as ListAnswer
     pages.push(page.entries.map(([key]) => key))
     after = page.next
@@ -88,7 +88,7 @@ test('a page is also cut by bytes, but has one entry at least', () => {
   expect([page.entries.length, page.next]).toEqual([LIST_ENTRIES_MAX, '9999'])
 })
 
-test('a page with attached texts ends before the entry whose bytes do not fit, whatever its characters are', () => {
+test('a page with attached texts ends before the entry whose bytes do not fit, whatever its characters are', async () => {
   const value = fc.tuple(fc.constantFrom('x', '"', 'é', '😀', '\u0001'), fc.constantFrom(0, 1, 10, 40, 300, 1_100))
   const values = fc.array(value, { maxLength: 9 }).map((all) => all.map(([unit, count]) => unit.repeat(count)))
   const check = (texts: string[], limit: number, room: number) => {
@@ -105,7 +105,7 @@ test('a page with attached texts ends before the entry whose bytes do not fit, w
       encodeAttached({ entries, next }),
     )
   }
-  fc.assert(fc.property(values, fc.integer({ min: 1, max: 10 }), fc.nat(4_000), check), { numRuns: 500 })
+  await fc.assert(fc.property(values, fc.integer({ min: 1, max: 10 }), fc.nat(4_000), check), { numRuns: 500 })
 })
 
 test('the answer to a renewal is cut by bytes, too, after one lease at least', () => {

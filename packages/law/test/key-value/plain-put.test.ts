@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
 import { plainPutJson } from '../../src/decree-json.js'
 import { decreeJson, deleteBody, KeyValueLaw, putBody } from '../../src/index.js'
@@ -9,8 +9,8 @@ const text = fc.string({
   maxLength: 90,
 })
 
-test('a put is the same bytes and says the same, plain or not', () => {
-  fc.assert(
+test('a put is the same bytes and says the same, plain or not', async () => {
+  await fc.assert(
     fc.property(text, text, fc.nat(700), (key, value, longer) => {
       fc.pre(key.length > 0)
       const put = { op: 'put', key, value: value + 'v'.repeat(longer) }
@@ -33,13 +33,13 @@ test.each([
 
 const json = (decree: Uint8Array) => JSON.stringify(decreeJson(decree, KeyValueLaw.NAME))
 
-test('a plain put is written as its JSON, wherever it lies', () => {
+test('a plain put is written as its JSON, wherever it lies', async () => {
   const whole = fc.oneof(
     fc.maxSafeNat(),
     fc.constantFrom(0, 9, 10, 999_999_999, 1_000_000_000, Number.MAX_SAFE_INTEGER),
   )
   const text = fc.string({ unit: fc.constantFrom(...' !#azAZ09[]~{},:-'), minLength: 1, maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(whole, whole, whole, whole, text, text, fc.nat(7), (session, seq, acked, time, key, value, offset) => {
       const decree = petition(session, seq, putBody(key, value), { acked, time })
       const there = new Uint8Array(offset + decree.length + 1)

@@ -108,7 +108,7 @@ test('a law may answer in one buffer again and again: what is kept for retries s
   expect(decrees.map((decree) => textOf(answerTo(executor, decree)))).toEqual(['first', 'again'])
 })
 
-/** Long texts lie in V8's heap, or since Node 24 outside it. */
+/** Long texts can lie outside V8's heap. */
 function usedMib(): number {
   const { heapUsed, external } = memoryInUse()
   return (heapUsed + external) / MIB

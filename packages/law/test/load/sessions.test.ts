@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.js'
 import { ByteReader } from '../../src/encoding.js'
 import { type Answered, KeptAnswers } from '../../src/executor/kept-answers.js'
@@ -12,7 +12,7 @@ const answer = (number: number): Answered => ({
 
 function entriesOf(records: Uint8Array): [seq: number, answer: Answered][] {
   const entries: [number, Answered][] = []
-  for (const from = new ByteReader(records); from.left > 0; )
+  for (const from = new ByteReader(records); from.left > 0;)
     entries.push([from.integer(), { kind: 'answered', number: from.integer(), bytes: from.bytes(from.integer()) }])
   return entries
 }
@@ -22,8 +22,8 @@ const step = fc.oneof(
   fc.record({ do: fc.constant('acknowledge' as const), ahead: fc.oneof(fc.nat(20), fc.nat(3000)) }),
 )
 
-test('keeps the answers that a Map would keep, near and far ahead of the acknowledged ones', () => {
-  fc.assert(
+test('keeps the answers that a Map would keep, near and far ahead of the acknowledged ones', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const answers = new KeptAnswers()
       const model = new Map<number, Answered>()

@@ -172,7 +172,7 @@ export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer,
 
 /** Writes all of the bytes, with as many writes as that takes. */
 export function writeAll(file: DiskFile, bytes: Uint8Array, offset: number): void {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const written = file.write(done === 0 ? bytes : bytes.subarray(done), offset + done)
     if (written <= 0) throw noSpaceError()
     done += written

@@ -5,7 +5,7 @@ import { ParliamentError } from '@paxon/wire'
 import { errorCode } from './disk.js'
 
 const PACKAGE = 'fs-native-extensions'
-/** Must match package.json. Later versions do not export the file that `loadAddon` loads. */
+/** Must match package.json. Later versions hide their binary, and it needs `fcntl64`, which Alpine lacks. */
 const WANTED = `${PACKAGE}@1.5.1`
 
 /** The native addon of `fs-native-extensions`. */

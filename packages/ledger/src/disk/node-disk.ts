@@ -16,10 +16,6 @@ import { closeDescriptor, takeKernelLock } from './kernel-lock.js'
 
 type Failure = NodeJS.ErrnoException
 
-const SMALL_BLOCK_BYTES = 4096
-/** Timeout for the `stat` command, which blocks the process once per folder. */
-const STAT_MS = 300
-
 /**
  * The real file system. Relative paths are resolved against the working directory at construction, even if it changes
  * later. New files and folders are accessible only to their owner, since they hold users' data.
@@ -27,8 +23,6 @@ const STAT_MS = 300
 export class NodeDisk implements Disk {
   readonly bootId: string | null = readBootId()
   private readonly workingFolder = workingFolder()
-  /** The block size that the `stat` command reported for each folder. */
-  private readonly units = new Map<string, number>()
 
   absolute(path: string): string {
     return resolve(this.workingFolder, path)
@@ -139,32 +133,12 @@ export class NodeDisk implements Disk {
 
   freeBytes(folder: string): number {
     try {
-      const path = this.absolute(folder)
-      const stats = fs.statfsSync(path)
-      return stats.bavail * this.unitBytes(path, stats)
+      // `bsize` can be 256 times too large on network and FUSE file systems.
+      const { bavail, frsize } = fs.statfsSync(this.absolute(folder))
+      return bavail * frsize
     } catch {
       return Number.POSITIVE_INFINITY
     }
-  }
-
-  /**
-   * Returns the size in bytes of the blocks that statfs counts in `bavail`. The right field is `frsize`, but Node 20
-   * reports only `bsize`. A small `bsize` is the same. A large one can be 256 times too large on network and FUSE file
-   * systems, so we then ask the `stat` command.
-   */
-  private unitBytes(path: string, { bsize, frsize }: fs.StatsFs & { readonly frsize?: number }): number {
-    if (frsize !== undefined) return frsize
-    if (process.platform !== 'linux' || bsize <= SMALL_BLOCK_BYTES) return bsize
-    let unit = this.units.get(path)
-    if (unit === undefined) {
-      const { stdout } = childProcess.spawnSync('stat', ['-f', '-c', '%S', path], {
-        encoding: 'utf8',
-        timeout: STAT_MS,
-      })
-      unit = Number(stdout) || bsize
-      this.units.set(path, unit)
-    }
-    return unit
   }
 
   lock(path: string, signed?: 'signed'): (() => void) | null {

@@ -139,7 +139,7 @@ export function batchAt(page: Buffer, offset: number, number: number): Batch | n
 
 function recordsIn(page: Buffer, batchFrom: number, recordsEnd: number): PlacedRecord[] {
   const records: PlacedRecord[] = []
-  for (let offset = batchFrom + HEAD_BYTES; offset < recordsEnd; ) {
+  for (let offset = batchFrom + HEAD_BYTES; offset < recordsEnd;) {
     const frame = frameAt(page, offset, recordsEnd)
     if (frame === null) throw new MalformedError('no record')
     records.push({ record: readRecord(frame), offset: offset - batchFrom, end: frame.end - batchFrom })
@@ -155,7 +155,7 @@ function recordsIn(page: Buffer, batchFrom: number, recordsEnd: number): PlacedR
  * @throws MalformedError
  */
 export function* recordsFrom(bytes: Buffer, at: number): Generator<LedgerRecord> {
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     if (bytes[offset] === PADDING) {
       offset = roundUpToSector(at + offset + 1) - at
       continue

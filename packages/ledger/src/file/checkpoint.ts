@@ -120,7 +120,7 @@ export function readCheckpoint(bytes: Buffer): { state: DurableState; runs: Chec
   if (first === null) throw new MalformedError('no checkpoint')
   const state = readState(first.head)
   const runs: CheckpointRun[] = []
-  for (let offset = first.end; offset < bytes.length && bytes[offset] !== PADDING; ) {
+  for (let offset = first.end; offset < bytes.length && bytes[offset] !== PADDING;) {
     const frame = frameAt(bytes, offset, bytes.length)
     const record = frame && readRecord(frame)
     if (frame === null || record === null || !('decrees' in record))

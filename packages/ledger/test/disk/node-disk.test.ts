@@ -1,4 +1,4 @@
-import childProcess, { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import childProcess, { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import os from 'node:os'
@@ -148,7 +148,6 @@ test('a folder that cannot be made is refused, with its cause', async () => {
   fs.writeFileSync(`${root}/file`, '')
   expect(await open(`${root}/file/alpha`)).toMatchObject({
     ok: false,
-    // Which of them it is depends on the Node: later ones than 20 find nothing there, and then the file in the way.
     error: { code: 'USAGE', outcome: 'none', cause: { code: expect.stringMatching(/^(?:ENOTDIR|EEXIST)$/) } },
   })
 })
@@ -288,25 +287,11 @@ describe('a small file that is replaced', () => {
   })
 })
 
-describe('free bytes', () => {
-  afterEach(() => jest.restoreAllMocks())
-  const FREE = { bavail: 1_000, bsize: 1024 * 1024 }
-
-  function freeBytesWith(told: object): number {
-    jest.spyOn(fs, 'statfsSync').mockReturnValue({ ...FREE, ...told } as unknown as fs.BigIntStatsFs)
-    return new NodeDisk().freeBytes(root)
-  }
-
-  test('are counted in the fragments of the file system', () => {
-    expect(freeBytesWith({ frsize: 512 })).toBe(1_000 * 512)
-  })
-
-  // The stat of other systems has other flags, and the product does not call it there.
-  if (process.platform === 'linux')
-    test('are counted in the fragments that stat tells, if Node does not', () => {
-      const stat = execFileSync('stat', ['-f', '-c', '%S', root], { encoding: 'utf8' })
-      expect(freeBytesWith({})).toBe(1_000 * Number(stat))
-    })
+test('free bytes are counted in the fragments of the file system', () => {
+  const told = { bavail: 1_000, bsize: 1024 * 1024, frsize: 512 }
+  const statfs = jest.spyOn(fs, 'statfsSync').mockReturnValue(told as unknown as fs.BigIntStatsFs)
+  expect(new NodeDisk().freeBytes(root)).toBe(1_000 * 512)
+  statfs.mockRestore()
 })
 
 test('a relative folder stays where it was when the program changes its working folder', async () => {

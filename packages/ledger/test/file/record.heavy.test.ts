@@ -1,5 +1,5 @@
 import { birthOf, type Entry, emptyDurableState, type LedgerRecord, nameOf, RangeMap } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { readCheckpoint, writeCheckpoint } from '../../src/file/checkpoint.js'
 import { FrameBuffer, frameAt, MalformedError } from '../../src/file/checksummed-frame.js'
 import { readRecord, writeRecord } from '../../src/file/record.js'
@@ -68,9 +68,9 @@ test('a range of olive-days is one small record', () => {
   expect(read(bytes)).toEqual({ type: 'Voted', ballot: ballot(1), from: 1, decrees })
 })
 
-test('any run of decrees is read back', () => {
+test('any run of decrees is read back', async () => {
   const decrees = fc.array(fc.oneof(fc.constant(empty), fc.uint8Array({ maxLength: 50 })))
-  fc.assert(
+  await fc.assert(
     fc.property(decrees, fc.nat(), (run, from) => {
       const record: LedgerRecord = { type: 'Learnt', from: from + 1, decrees: run }
       expect(read(written(record))).toEqual(record)

@@ -1,5 +1,5 @@
 import { applyRecord, emptyDurableState, type LedgerRecord } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DecreeIndex } from '../../src/file/decree-index.js'
 import { ballot, bytesOf, Model, textOf } from '../kit.js'
 
@@ -42,8 +42,8 @@ function readNumber(index: DecreeIndex, records: readonly LedgerRecord[], number
   return null
 }
 
-test('finds for each number what the records left for it, whatever their order', () => {
-  fc.assert(
+test('finds for each number what the records left for it, whatever their order', async () => {
+  await fc.assert(
     fc.property(fc.array(record, { maxLength: 30 }), (records) => {
       const index = new DecreeIndex()
       const state = emptyDurableState()

@@ -1,5 +1,5 @@
 import type { LedgerRecord } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   ballot,
   bytesOf,
@@ -126,7 +126,7 @@ const end = fc.constantFrom('crash', 'kill', 'close')
 
 test.each(FORMATS)(
   'format %i, ended anywhere, also while it is opened, on a disk that refuses and fails: what was synced is there, promises and votes never fall',
-  (format) => {
+  async (format) => {
     const lives = fc.array(
       fc.record({
         faults: fc.record({
@@ -141,7 +141,7 @@ test.each(FORMATS)(
       }),
       { minLength: 1, maxLength: 10 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.boolean(), lives, (seed, shortWrites, all) => {
         const machine = new Machine(seed, 16 * 1024)
         machine.format = format
@@ -188,7 +188,7 @@ test.each(FORMATS)(
 
 test.each(FORMATS)(
   'format %i, damage between two lives: no promise of a birth falls, and no earlier birth comes back',
-  (format) => {
+  async (format) => {
     const lives = fc.array(
       fc.record({
         steps: after(45),
@@ -209,7 +209,7 @@ test.each(FORMATS)(
       }),
       { minLength: 2, maxLength: 12 },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), lives, (seed, all) => {
         const machine = new Machine(seed, 16 * 1024)
         machine.format = format

@@ -1,5 +1,5 @@
 import { heldToOf } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Ledger } from '../../src/index.js'
 import {
   CUT_FORMAT,
@@ -86,7 +86,7 @@ class Life {
     if (opened.snapshot !== null) expect(readDigest(machine, ledger, start)).toBe(digestOf(law(start)))
     const heldTo = heldToOf(durableState)
     expect(heldTo).toBeGreaterThanOrEqual(Math.max(start, known.passed))
-    for (let after = start; after < heldTo; ) {
+    for (let after = start; after < heldTo;) {
       const { decrees } = machine.read(ledger, after, 1_000_000)
       expect(decrees.length).toBeGreaterThan(0)
       for (const bytes of decrees) {
@@ -181,7 +181,7 @@ test.each(['killed', 'crashed'] as const)('loses nothing when it is %s at any st
   }
 })
 
-test('loses nothing in many lives', () => {
+test('loses nothing in many lives', async () => {
   const act: fc.Arbitrary<Act> = fc.oneof(
     { weight: 4, arbitrary: fc.record({ do: fc.constant('pass' as const), count: fc.integer({ min: 1, max: 5 }) }) },
     { weight: 1, arbitrary: fc.record({ do: fc.constant('vote' as const), ahead: fc.integer({ min: 1, max: 9 }) }) },
@@ -198,7 +198,7 @@ test('loses nothing in many lives', () => {
     /** Whether the next process ends while it opens the ledger. */
     stopsAt: fc.option(fc.integer({ min: 0, max: 12 })),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.array(life, { minLength: 1, maxLength: 5 }), (seed, lives) => {
       const lived = new Life(seed)
       for (const { acts, steps, end, stopsAt } of lives) {

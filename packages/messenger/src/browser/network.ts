@@ -24,7 +24,7 @@ import {
 } from '../websocket/options.js'
 import { type Knocks, knocksOfThisPage } from './knocks.js'
 
-/** The part of the platform's `WebSocket` that is used here. Browsers, workers and Node 22 have it. */
+/** The part of the platform's `WebSocket` that is used here. Browsers, workers and Node have it. */
 export interface BrowserSocket {
   binaryType: string
   readonly readyState: number

@@ -98,8 +98,8 @@ export const webMac: Mac = (key, bytes, done) => {
 
 async function sign(key: Uint8Array, bytes: Uint8Array): Promise<Uint8Array> {
   const { subtle } = globalThis.crypto
-  const imported = await subtle.importKey('raw', key, HMAC, false, ['sign'])
-  return new Uint8Array(await subtle.sign(HMAC, imported, bytes))
+  const imported = await subtle.importKey('raw', new Uint8Array(key), HMAC, false, ['sign'])
+  return new Uint8Array(await subtle.sign(HMAC, imported, new Uint8Array(bytes)))
 }
 
 /** Returns an error message if WebCrypto is unavailable; otherwise null. */

@@ -103,7 +103,7 @@ function signersOf(
     ...chain.toSorted((a, b) => isLapsed(a) - isLapsed(b)),
   ]
   const path: X509Certificate[] = []
-  for (let next: X509Certificate | undefined = own; next !== undefined && !path.includes(next); ) {
+  for (let next: X509Certificate | undefined = own; next !== undefined && !path.includes(next);) {
     const last: X509Certificate = next
     path.push(last)
     next = isRootIn(trusted, last) ? undefined : candidates.find((each) => isSignedBy(last, each))

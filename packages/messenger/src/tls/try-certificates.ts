@@ -1,4 +1,4 @@
-import { Duplex, PassThrough } from 'node:stream'
+import { duplexPair } from 'node:stream'
 import { createServer } from 'node:tls'
 import { type Credentials, credentialsFrom } from './certificate-checks.js'
 import { dialTls, tlsFailureText } from './client.js'
@@ -19,10 +19,9 @@ export const tryCertificates = async (options: TlsOptions): Promise<string | nul
  */
 export async function handshakeFailure({ identity, authorities }: Credentials): Promise<string | null> {
   if (identity === null) return null
-  const [there, back] = [new PassThrough(), new PassThrough()]
-  const end = (readable: Duplex, writable: Duplex) => Duplex.from({ readable, writable }).on('error', () => {})
-  createServer(identity).emit('connection', end(there, back))
-  const dialler = dialTls(end(back, there), 'localhost', authorities)
+  const [there, back] = duplexPair()
+  createServer(identity).emit('connection', there)
+  const dialler = dialTls(back, 'localhost', authorities)
   const why = await new Promise<string | null>((resolve) => {
     dialler.on('secureConnect', () => resolve(null))
     dialler.on('error', (error: NodeJS.ErrnoException) => {

@@ -1,4 +1,4 @@
-import { IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
 
@@ -18,25 +18,6 @@ const AUTHORITY = /^(?:http|ws)s?:\/\/([^/?]*)\/?/i
 const targetOf = ({ url = '' }: IncomingMessage): string => url.replace(AUTHORITY, '/')
 
 export const pathOf = (request: IncomingMessage): string => targetOf(request).split('?', 1)[0] ?? ''
-
-/**
- * Returns a request class that ignores the `Upgrade` header except at `paths`. Java's client and `curl --http2` offer
- * an HTTP/2 upgrade with each request. Node would pass those requests to the WebSocket handler, and Node 20 has no
- * option to prevent that.
- */
-export function requestClassFor(paths: readonly string[]): typeof IncomingMessage {
-  return class extends IncomingMessage {
-    declare private offersUpgrade: boolean
-
-    get upgrade(): boolean {
-      return this.offersUpgrade && (this.method === 'CONNECT' || paths.includes(pathOf(this)))
-    }
-
-    set upgrade(offers: boolean) {
-      this.offersUpgrade = offers
-    }
-  }
-}
 
 /** The pipelined responses of each connection, which wait for the socket until earlier responses finish. */
 const pipelined = new WeakMap<Socket, ServerResponse[]>()

@@ -21,7 +21,7 @@ import { HANDSHAKES_WAITING, HandshakeQueue } from '../tls/handshake-queue.js'
 import { acceptTls } from '../tls/server.js'
 import { ArrivingFrames } from './arriving-frames.js'
 import { WebSocketConnection } from './connection.js'
-import { hasRoomFor, pathOf, requestClassFor, serveHttp } from './http-exchange.js'
+import { hasRoomFor, pathOf, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
 import { SpareSockets } from './spare-sockets.js'
 
@@ -70,7 +70,8 @@ export function listenForWebSockets(
   }
 
   const server = createServer({
-    IncomingMessage: requestClassFor(DOOR_NAMES.map((name) => `/${name}`)),
+    // Java's client and `curl --http2` offer an upgrade to HTTP/2 with each request.
+    shouldUpgradeCallback: (request) => DOOR_NAMES.some((name) => pathOf(request) === `/${name}`),
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: settings.requestTimeoutMs,
     requestTimeout: settings.requestTimeoutMs,

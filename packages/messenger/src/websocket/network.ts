@@ -105,10 +105,7 @@ function dialWebSocket(
       else connected(null, socket)
     })
   }
-  /**
-   * Completes the TLS handshake before handing over the socket. Otherwise newer Node versions fail with "socket hang
-   * up".
-   */
+  /** Completes the TLS handshake before handing over the socket. Otherwise Node fails with "socket hang up". */
   function secure(plain: Socket, host: string, connected: (error: null, socket: Socket) => void): void {
     const socket = dialTls(plain.setNoDelay(), host, options.authorities)
     secured = socket

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Recorder } from '../../../../testing/messenger/port.js'
 import { type Connection, ManualClock, MemoryHub, type MemoryHubOptions, MemoryNetwork } from '../../src/index.js'
 
@@ -74,9 +74,9 @@ test('a frame takes as long as delayMs says, and none overtakes another', () => 
   expect(far.texts).toEqual(['0123456789', '01234'])
 })
 
-test('whatever the delays, frames arrive in the order sent, after the connection and before its close', () => {
-  fc.assert(
-    fc.property(fc.infiniteStream(fc.nat(50)), fc.nat(20), (delays, count) => {
+test('whatever the delays, frames arrive in the order sent, after the connection and before its close', async () => {
+  await fc.assert(
+    fc.property(fc.iterator(fc.nat(50)), fc.nat(20), (delays, count) => {
       const pair = new Pair({ delayMs: () => delays.next().value ?? 0 })
       pair.dial()
       pair.clock.advance(50)

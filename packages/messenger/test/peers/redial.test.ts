@@ -112,7 +112,7 @@ describe('redialing', () => {
     network.hub.cut(ALPHA, BETA)
     alpha.setAddresses(BETA)
     network.advance(10 * LONG)
-    for (const dials = alpha.dials.length; alpha.dials.length === dials; ) network.advance(1)
+    for (const dials = alpha.dials.length; alpha.dials.length === dials;) network.advance(1)
     const dialledAt = network.clock.now()
     network.advance(1)
     network.hub.mend(ALPHA, BETA)

@@ -8,7 +8,7 @@ import {
   PEER_FRAME_BYTES_MAX,
   RUN_MAX,
 } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { messagesOf } from '../../../../testing/wire/arbitraries.js'
 import { messageOf } from '../../../../testing/wire/builders.js'
 import { FrameEncoder, PendingFrame, sizeOfForwarded, sizeOfMessage } from '../../src/peers/send-queue.js'
@@ -56,8 +56,8 @@ const headBytes = ([first = new Uint8Array(4)]: readonly Uint8Array[]): number =
   new DataView(first.buffer, first.byteOffset).getUint32(0, true)
 
 describe('estimated sizes', () => {
-  test('no message and no frame is larger than estimated', () => {
-    fc.assert(
+  test('no message and no frame is larger than estimated', async () => {
+    await fc.assert(
       fc.property(
         fc.array(message, { maxLength: 5 }),
         fc.array(decree.filter(({ length }) => length > 0)),

@@ -68,7 +68,7 @@ async function throttled() {
   const [near, far] = sockets as [Socket, Socket]
   let held = Buffer.alloc(0)
   near.unpipe().resume()
-  near.on('data', (chunk) => {
+  near.on('data', (chunk: Buffer) => {
     held = Buffer.concat([held, chunk])
   })
   return {

@@ -1,5 +1,5 @@
 import type { ProofFacts } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isSameText, type Mac, missingWebMacReason, nodeMac, SecretProofs, webMac } from '../../src/index.js'
 
 const proofOf = (secret: string | Uint8Array, facts: ProofFacts, mac: Mac = nodeMac): Promise<string> =>

@@ -1,5 +1,5 @@
 import { encodeProofMessage } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type Mac, nodeMac } from '../../src/index.js'
 import { UNPROVED_MAX } from '../../src/secret/verify-incoming.js'
 import { Dialler, ProtectedDoors, proofOf, SECRET } from './protected-doors.js'
@@ -168,8 +168,8 @@ describe('a dialler that does not know the secret', () => {
       expect(doors.dialRaw(nonce).closed).toMatchObject({ code: 4001 })
   })
 
-  test('gets no byte to a door, whatever it sends in whatever order', () => {
-    fc.assert(
+  test('gets no byte to a door, whatever it sends in whatever order', async () => {
+    await fc.assert(
       fc.property(
         fc.option(fc.constant(NONCE), { nil: undefined }),
         fc.constantFrom('peer' as const, 'citizen' as const, 'god' as const),

@@ -1,6 +1,6 @@
 import dns from 'node:dns'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Recorder } from '../../../../testing/messenger/port.js'
 import { inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
 import { clientFrame, closeCodeAtEnd, RawClient } from '../../../../testing/messenger/raw-client.js'

@@ -57,11 +57,9 @@ beforeEach(() => {
     resolvers.push(resolver)
     return resolver
   })
-  // A listener looks its host up too, on Node 20 without options.
-  const lookup = (name: string, options: unknown, done?: (error: null, all: unknown) => void) =>
-    done === undefined
-      ? process.nextTick(options as () => void, null, name, 4)
-      : process.nextTick(done, null, [{ address: name === '127.0.0.1' ? name : 'of the system', family: 4 }])
+  // A listener looks its host up too.
+  const lookup = (name: string, _options: unknown, done: (error: null, all: unknown) => void) =>
+    process.nextTick(done, null, [{ address: name === '127.0.0.1' ? name : 'of the system', family: 4 }])
   system = jest.spyOn(dns, 'lookup').mockImplementation(lookup as unknown as typeof dns.lookup)
 })
 afterEach(() => jest.restoreAllMocks())

@@ -8,12 +8,7 @@ import type { Authority, LocalCharter } from './local-charter.js'
 
 export type SecretStage = 'settled' | 'new accepted' | 'old accepted' | 'files left' | 'unclear'
 export type AuthorityStage =
-  | 'settled'
-  | 'new written'
-  | 'new trusted'
-  | 'old trusted'
-  | 'key missing'
-  | 'unused trusted'
+  'settled' | 'new written' | 'new trusted' | 'old trusted' | 'key missing' | 'unused trusted'
 
 export interface Step {
   readonly does: 'trust new' | 'use new secret' | 'end old secret' | 'tidy' | 'use new key' | 'end old authority'

@@ -7,7 +7,7 @@ import { fileJson } from '@paxon/wire'
  * publish the folder, regardless of any ignore file in it.
  */
 export function manifestThatPacks(folder: string): string | null {
-  for (let above = resolve(folder); above !== dirname(above); ) {
+  for (let above = resolve(folder); above !== dirname(above);) {
     above = dirname(above)
     const [top] = relative(above, folder).split(sep)
     const manifest = join(above, 'package.json')

@@ -56,7 +56,7 @@ async function revisionAsOf(
   deadlineMs: number,
   signal: AbortSignal,
 ): Promise<number | null> {
-  for (const end = performance.now() + deadlineMs; performance.now() < end; ) {
+  for (const end = performance.now() + deadlineMs; performance.now() < end;) {
     // No sleep is needed: `status` itself waits briefly for the last decree that this client has seen.
     const status = await citizen.status({ signal }).catch(() => null)
     if (status === null || status.applied >= decree) return revisionIn(status?.ownLaw)

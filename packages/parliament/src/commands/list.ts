@@ -108,7 +108,7 @@ export async function* oneLevel(
   const behind = (key: string) => folderOf(key)?.replace(/\/$/, '0') ?? `${key}\0`
   let from = after === null ? undefined : behind(after)
   let left = limit ?? Number.POSITIVE_INFINITY
-  for (let size = 16; left > 0; ) {
+  for (let size = 16; left > 0;) {
     const options = { values: !keys, limit: Math.min(size, left), signal, [LIFETIMES]: true }
     const { entries, next } = await citizen.page({ prefix, from }, options)
     const lines = new Map<string, Entry | Folder>()

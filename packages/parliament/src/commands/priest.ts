@@ -25,7 +25,7 @@ import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { refuseWrongCopy } from '../serving/folder-checks.js'
-import { freeYoungBuffersSooner } from '../serving/young-buffers.js'
+import { collectYoungBuffersCheaply } from '../serving/young-buffers.js'
 import { optionsOf, priestSettings as settings } from '../settings/priest-settings.js'
 import { refuseExposure } from '../settings/shared-flags.js'
 import { onSignals } from '../signals.js'
@@ -83,7 +83,7 @@ export async function runPriest(
   const { log, flush } = await openLog(values, { priest: name }, values['log-file'])
   // Only the log and a law write to stdout, so the priest goes on if nobody reads it.
   outliveReaders()
-  freeYoungBuffersSooner()
+  collectYoungBuffersCheaply()
   const stop = (code: number): never => {
     flush()
     process.exit(code)

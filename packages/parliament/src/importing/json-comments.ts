@@ -25,7 +25,7 @@ export function strictJson(text: string): string | null {
   let last = ''
   /** The offset of `last` if that is a comma after a value. */
   let comma: number | null = null
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     OPENING.lastIndex = at
     const { 0: opening, index: from } = OPENING.exec(text) ?? { 0: '', index: text.length }
     const tokens = text.slice(at, opening === '"' || opening === ',' ? from + 1 : from).trim()

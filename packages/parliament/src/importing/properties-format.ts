@@ -133,7 +133,7 @@ class SpringCount {
 function readEntry(entries: ImportEntries, at: number, take: (line: string, at: number) => void): number {
   const { text } = entries
   let line = ''
-  for (let from = at; ; ) {
+  for (let from = at; ;) {
     const end = after(REST_OF_LINE, text, from)
     let backslashes = 0
     while (text[end - 1 - backslashes] === '\\') backslashes += 1

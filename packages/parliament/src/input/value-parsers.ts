@@ -263,7 +263,7 @@ export function fileBytes(path: string, bytesMax: number): Uint8Array {
   const bytes = new Uint8Array(bytesMax + 1)
   const fd = openSync(path, 'r')
   try {
-    for (let length = 0; length <= bytesMax; ) {
+    for (let length = 0; length <= bytesMax;) {
       const more = readSync(fd, bytes, length, bytes.length - length, null)
       if (more === 0) return bytes.subarray(0, length)
       length += more

@@ -55,7 +55,7 @@ export class LogWriter {
    */
   print(bytes: Buffer): void {
     try {
-      for (let rest = bytes; rest.length > 0; ) {
+      for (let rest = bytes; rest.length > 0;) {
         const taken = this.isWriting ? rest.length : this.outlet.take(rest)
         rest = rest.subarray(writeSync(this.outlet.fd, rest, 0, taken))
       }
@@ -71,7 +71,7 @@ export class LogWriter {
     let bytes = Buffer.concat([this.rest, Buffer.from(this.waiting)])
     this.rest = NOTHING
     this.waiting = ''
-    for (let tries = 0; bytes.length > 0 && tries < TRIES; ) {
+    for (let tries = 0; bytes.length > 0 && tries < TRIES;) {
       try {
         this.outlet.unblock?.()
         bytes = bytes.subarray(writeSync(this.outlet.fd, bytes))

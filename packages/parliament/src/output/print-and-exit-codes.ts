@@ -1,4 +1,3 @@
-/// <reference lib="es2024.string" />
 import { fsyncSync, writeSync } from 'node:fs'
 import { jsonLine, ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { badRequest, type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
@@ -66,7 +65,7 @@ function writeWholeToFiles(): void {
   if (!stats.isFile() && !stats.isCharacterDevice() && !stats.isBlockDevice()) return
   stdout._write = (bytes: Buffer, _encoding, done) => {
     try {
-      for (let at = 0; at < bytes.length; ) at += writeSync(stdout.fd, bytes, at)
+      for (let at = 0; at < bytes.length;) at += writeSync(stdout.fd, bytes, at)
     } catch (error) {
       return done(error as Error)
     }
@@ -244,11 +243,6 @@ function asParliamentError(error: unknown): ParliamentError {
   if (error instanceof ParliamentError) return error
   if (isFolderGone(error))
     return new ParliamentError('USAGE', 'the current folder does not exist any more: change to another one with cd')
-  if (error instanceof SyntaxError && isNodeTooOld(process.version))
-    return new ParliamentError(
-      'USAGE',
-      `Node ${process.version} is too old: install 20.19 or later, 22.12 or later, or 24`,
-    )
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
   return new ParliamentError('INVARIANT_BROKEN', `unexpected error, please report it: ${text}`)
 }
@@ -256,12 +250,6 @@ function asParliamentError(error: unknown): ParliamentError {
 /** Whether Node failed to get the working directory, which it needs for relative paths. */
 const isFolderGone = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'syscall' in error && error.syscall === 'uv_cwd'
-
-/** Mirrors `engines` in package.json. npm only warns about an older Node, on which some modules fail to load. */
-export function isNodeTooOld(version: string): boolean {
-  const [major = 0, minor = 0] = version.slice(1).split('.').map(Number)
-  return major < 20 || (major === 20 && minor < 19) || major === 21 || (major === 22 && minor < 12)
-}
 
 /** Exits once all output is flushed, without waiting for sockets that are still closing. */
 export async function endProcess(code: number): Promise<never> {

@@ -88,7 +88,7 @@ export class ProcessTree {
     const ids = new Set(this.#ids)
     const belongs = ({ pid, parent, group, session }: ProcessRow) =>
       ids.has(pid) || ids.has(parent) || ids.has(group) || (session !== null && ids.has(session))
-    for (let size = 0; size < ids.size; ) {
+    for (let size = 0; size < ids.size;) {
       size = ids.size
       for (const row of rows) if (belongs(row)) ids.add(row.pid)
     }

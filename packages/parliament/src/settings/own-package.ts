@@ -1,13 +1,7 @@
 import { existsSync } from 'node:fs'
-import Module, { createRequire } from 'node:module'
+import { createRequire, registerHooks } from 'node:module'
 import { delimiter, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-
-type Resolve = (specifier: string, context: object) => unknown
-/** Node has `registerHooks` from 22.15 on. Unlike `register`, it needs no thread and also covers `require`. */
-const { registerHooks } = Module as {
-  registerHooks?: (hooks: { resolve(specifier: string, context: object, next: Resolve): unknown }) => void
-}
 
 /**
  * Resolves a law's import of `paxon` to the running copy if the package is not installed near the law, as with a global
@@ -19,10 +13,7 @@ export function lendPackageTo(law: string): void {
   const own = packageFor(import.meta.url) ?? packageFor(new URL('../../../../', import.meta.url).href)
   if (own === null) return
   const found = { url: pathToFileURL(own).href, shortCircuit: true }
-  if (registerHooks !== undefined)
-    return registerHooks({ resolve: (name, context, next) => (name === 'paxon' ? found : next(name, context)) })
-  const hook = `export const resolve = (name, context, next) => name === 'paxon' ? ${JSON.stringify(found)} : next(name, context)`
-  Module.register(`data:text/javascript,${encodeURIComponent(hook)}`)
+  registerHooks({ resolve: (name, context, next) => (name === 'paxon' ? found : next(name, context)) })
 }
 
 /** Whether the law can `import` `paxon`. Unlike `require`, `import` ignores NODE_PATH, which a global pnpm sets. */

@@ -1,6 +1,6 @@
 import { burstBeside, type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TestGod } from '../../../../testing/priest/test-god.js'

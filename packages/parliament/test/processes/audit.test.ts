@@ -40,7 +40,7 @@ test('an audit finds no violation in ledgers and messagebooks that are written w
   }
   const all = Promise.all(['a', 'b', 'c', 'd'].map(busy))
   try {
-    for (let during = 0; during < 50; ) {
+    for (let during = 0; during < 50;) {
       const before = puts
       const { code, said } = await run('audit', island.dir, '--trace')
       expect([code, said]).toMatchObject([0, [{ ok: true, from: 1, violations: [] }]])

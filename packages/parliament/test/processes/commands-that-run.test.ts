@@ -523,7 +523,7 @@ test.each([
   const isStopped = () => readFileSync(`/proc/${running.pid}/stat`, 'utf8').includes(') T ')
   let wasStopped: boolean | undefined
   const slowTable = () => {
-    for (const end = performance.now() + 3_000; wasStopped === undefined && !isStopped() && performance.now() < end; );
+    for (const end = performance.now() + 3_000; wasStopped === undefined && !isStopped() && performance.now() < end;);
     wasStopped ??= isStopped()
     return tableOfProc()
   }

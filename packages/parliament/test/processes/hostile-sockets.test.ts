@@ -1,11 +1,12 @@
 import { connect } from 'node:net'
 import { encodeGodMessage, encodeHello, encodePeerFrame, encodeRequests, type GodMessage } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { soon } from '../../../../testing/eventually.js'
 import { drawer } from '../../../../testing/priest/host.js'
 import { residentBytes } from '../../../../testing/processes/machine.js'
+import { sampled } from '../../../../testing/property-tests.js'
 import { godMessage, joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
-import { HostileFrames, sampled } from '../../../../testing/wire/hostile-frames.js'
+import { HostileFrames } from '../../../../testing/wire/hostile-frames.js'
 import { Terminal } from './terminal.js'
 
 let terminal: Terminal
@@ -100,7 +101,7 @@ function stranger(port: number, bytes: Buffer): Promise<string> {
   return new Promise((resolve) => {
     const heard: Buffer[] = []
     const socket = connect(port, '127.0.0.1', () => socket.end(bytes))
-    socket.on('data', (part) => heard.push(part))
+    socket.on('data', (part: Buffer) => heard.push(part))
     // A reset is an end too.
     socket.on('error', () => {})
     socket.once('close', () => resolve(answerIn(Buffer.concat(heard))))

@@ -103,8 +103,8 @@ describe('long commands', () => {
 
 test('in the process of a priest, short-lived buffers do not make V8 mark the heap', () => {
   const module = pathToFileURL(join(THIS_BUILD, 'packages/parliament/dist/serving/young-buffers.js'))
-  const program = `import { freeYoungBuffersSooner } from '${module}'
-    freeYoungBuffersSooner()
+  const program = `import { collectYoungBuffersCheaply } from '${module}'
+    collectYoungBuffersCheaply()
     globalThis.store = Array.from({ length: 1e6 }, (_, n) => ({ n }))
     const turn = () => new Promise((done) => setImmediate(done))
     const [kinds, since] = [[], (gc(), performance.now())]

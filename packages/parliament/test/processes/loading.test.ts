@@ -84,9 +84,15 @@ test('a bundler finds in the library neither the commands nor a URL that webpack
   expect([...new Set(found)]).toEqual(['"ws"'])
 })
 
-test('a Node that is too old is told which versions work', async () => {
-  writeFileSync(join(folder, 'old.cjs'), 'delete process.getBuiltinModule')
-  expect(await run('--require', './old.cjs', PROGRAM, '--version')).toMatch(/^parliament: Node v.* too old.* 20\.19/)
+test.each([
+  ['24.16.0', /^parliament: Node v.* too old.* 26\.1/],
+  ['26.0.0', /too old/],
+  ['26.1.0', /^\d/],
+  ['26.10.0', /^\d/],
+  ['27.0.0', /^\d/],
+])('the command line checks the version of Node: %s', async (value, printed) => {
+  writeFileSync(join(folder, 'old.cjs'), `Object.defineProperty(process.versions, 'node', { value: '${value}' })`)
+  expect(await run('--require', './old.cjs', PROGRAM, '--version')).toMatch(printed)
 })
 
 test('a bundled priest that cannot find its native module says how to install it', async () => {

@@ -43,7 +43,7 @@ export class RecordingProxy {
 
   private pass(from: Socket, to: Socket): void {
     this.sockets.add(from)
-    from.on('data', (bytes) => {
+    from.on('data', (bytes: Buffer) => {
       const stream = this.streams.get(from) ?? []
       this.streams.set(from, stream)
       stream.push(bytes)

@@ -9,13 +9,14 @@ import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { silentLog } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { chanceOf } from '../../../../testing/chance.js'
 import { processorMs } from '../../../../testing/cost.js'
 import { temporaryFolder } from '../../../../testing/folder.js'
 import { HttpIsland, head, SECRET } from '../../../../testing/http/http-island.js'
 import { certificatesIn, privateKeyIn, readIsland } from '../../../../testing/internals.js'
 import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
+import { sampled } from '../../../../testing/property-tests.js'
 import { frameOf } from '../../../../testing/wire/hostile-frames.js'
 import { priest } from '../../src/commands/priest.js'
 import { entriesIn, readEntries } from '../../src/importing/read-entries.js'
@@ -35,7 +36,7 @@ const LENGTH = 60_000
 const CPU_MS_MAX = 250
 
 const SIGNS = [...' /\\"\':@.,=-_#%$?&[{a0\t\r\n\u202e']
-const PAIRS = fc.sample(fc.tuple(fc.constantFrom(...SIGNS), fc.constantFrom(...SIGNS)), 8).map((pair) => pair.join(''))
+const PAIRS = sampled(fc.tuple(fc.constantFrom(...SIGNS), fc.constantFrom(...SIGNS)), 8).map((pair) => pair.join(''))
 /** A run has something else at both ends, since a pattern is slowest where it fails at last. */
 const RUNS = [...SIGNS, ...PAIRS].map((unit) => `x${unit.repeat(LENGTH / Buffer.byteLength(unit))}!`)
 

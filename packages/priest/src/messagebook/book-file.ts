@@ -105,7 +105,7 @@ function openToAppend(path: string): { readonly file: number; readonly ino: bigi
 }
 
 function write(file: number, bytes: Uint8Array): void {
-  for (let done = 0; done < bytes.length; ) done += fs.writeSync(file, bytes, done)
+  for (let done = 0; done < bytes.length;) done += fs.writeSync(file, bytes, done)
 }
 
 function writeAll(file: number, parts: readonly Uint8Array[]): void {

@@ -205,7 +205,7 @@ export class PendingVotes {
   holdsAsPassed(passed: readonly NumberedDecree[]): readonly RunsOfBallot[] {
     const byBallot: { ballot: Ballot | null; runs: Run[]; upTo: number }[] = []
     const votes = this.votes.list
-    for (let i = 0; i < passed.length; ) {
+    for (let i = 0; i < passed.length;) {
       const number = passed[i]?.number ?? 0
       const vote = votes[indexAbove(votes, number - 1)]
       const isVote = vote !== undefined && vote.from <= number

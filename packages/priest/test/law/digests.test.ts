@@ -1,6 +1,6 @@
 import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   DIGESTS_MAX,
   type Digest,
@@ -101,9 +101,9 @@ test('a priest keeps its own last 16 digests, and those of 64 peers', () => {
   expect(all.compare()).toBeNull()
 })
 
-test('digests are decoded as they were encoded, and everything else is a bad frame', () => {
+test('digests are decoded as they were encoded, and everything else is a bad frame', async () => {
   const any = fc.tuple(fc.maxSafeNat(), fc.maxSafeNat(), fc.maxSafeNat()).map((numbers) => digest(...numbers))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(any, { maxLength: DIGESTS_MAX }), (list) => {
       expect(decodeDigests(encodeDigests(list))).toEqual(list)
     }),

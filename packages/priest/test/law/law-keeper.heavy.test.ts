@@ -2,7 +2,7 @@ import { encodeEnvelope, getQuestion, KeyValueLaw, LawExecutor } from '@paxon/la
 import type { Ledger } from '@paxon/ledger'
 import { birthOf, type Decree, nameOf, type Seat } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bufferBytes } from '../../../../testing/memory.js'
 import { digestText } from '../../src/law/digest-comparison.js'
 import { unguarded } from '../../src/law/law-guard.js'
@@ -301,13 +301,13 @@ test('if the law throws when it is put back to its first state, its priest is to
 
 const at = (time: number) => encodeEnvelope({ kind: 'session', time, uniqueId: 0 })
 
-test('parliament time is whole, never falls over changes of president, and goes on from the largest time in any decree', () => {
+test('parliament time is whole, never falls over changes of president, and goes on from the largest time in any decree', async () => {
   const term = fc.record({
     law: fc.nat(1_000),
     above: fc.array(fc.nat(1_000)),
     passing: fc.array(fc.double({ min: 0, max: 50, noNaN: true })),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(term), (terms) => {
       let now = 0
       let last = 0

@@ -108,7 +108,7 @@ test('parliament time does not fall under a new president whose law is behind', 
 test('a president with a fast law does not leave the others so far behind that none can follow it in office', async () => {
   const { island, president, citizen, session } = await parliament({ alpha: 4, beta: 4, gamma: 1 })
   expect(president.name).toBe('gamma')
-  for (let seq = 1; seq <= 12_000; ) {
+  for (let seq = 1; seq <= 12_000;) {
     for (const end = seq + 30; seq < end; seq++)
       citizen.ask({ type: 'petition', session, seq, acked: seq - 1, left: 20_000, body: BODY })
     await island.pass(50)
@@ -119,7 +119,7 @@ test('a president with a fast law does not leave the others so far behind that n
 
 /** Sends so many petitions, 30 every 50 ms. */
 async function load(island: Island, citizen: TestCitizen, session: number, count: number): Promise<void> {
-  for (let seq = 1; seq <= count; ) {
+  for (let seq = 1; seq <= count;) {
     for (const end = seq + 30; seq < end; seq++)
       citizen.ask({ type: 'petition', session, seq, acked: seq - 1, left: 20_000, body: BODY })
     await island.pass(50)

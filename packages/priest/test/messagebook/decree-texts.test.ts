@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { decreeJson, deleteBody, encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { type Decree, OLIVE_DAY, type Run } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { DecreeTexts } from '../../src/messagebook/decree-texts.js'
 import { bytesOf, fieldsOf } from '../../src/messagebook/lines.js'
 
@@ -15,14 +15,14 @@ function pairs(texts: DecreeTexts, ...runs: Run[]): unknown {
   return JSON.parse(Buffer.concat(bytesOf(['{', ...parts, '}'])).toString()).decrees
 }
 
-test('each decree stands in a line as its JSON, also the second time, and when its number is another', () => {
+test('each decree stands in a line as its JSON, also the second time, and when its number is another', async () => {
   const decree = fc.oneof(
     { weight: 4, arbitrary: fc.stringMatching(/^\w*$/).map(put) },
     fc.string({ unit: 'grapheme' }).map(put),
     fc.constantFrom(OLIVE_DAY, new Uint8Array(5), decreeOf(deleteBody('k')), put('"\\\n\u0001')),
   )
   const run = fc.record({ from: fc.integer({ min: 1, max: 20 }), decrees: fc.array(decree, { maxLength: 4 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 4 }), (first) => {
       const texts = new DecreeTexts('whole', KeyValueLaw.NAME)
       for (const runs of [first, first, first.map(({ from, decrees }) => ({ from: from + 1, decrees }))])

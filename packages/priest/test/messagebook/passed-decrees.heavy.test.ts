@@ -1,5 +1,5 @@
 import { type Ballot, type BeginBallot, type Decree, nameOf, RangeMap, type Run } from '@paxon/synod'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { endsInTime } from '../../../../testing/cost.js'
 import { DecreesBegun, PendingVotes } from '../../src/messagebook/passed-decrees.js'
 
@@ -146,7 +146,7 @@ class Model {
   }
 }
 
-test('a voter: votes that overlap are treated as each number by itself would be', () => {
+test('a voter: votes that overlap are treated as each number by itself would be', async () => {
   const range = { from: fc.integer({ min: 1, max: 30 }), count: fc.integer({ min: 1, max: 12 }) }
   const step = fc.oneof(
     fc.record({ do: fc.constant('vote' as const), ...range, rises: fc.boolean() }),
@@ -154,7 +154,7 @@ test('a voter: votes that overlap are treated as each number by itself would be'
     fc.record({ do: fc.constant('hear' as const), upTo: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ do: fc.constant('hold' as const), more: fc.integer({ min: 1, max: 12 }) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const [votes, model] = [none(), new Model()]
       let round = 1

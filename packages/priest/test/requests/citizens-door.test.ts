@@ -2,7 +2,7 @@ import type { CloseReason, Connection, Door } from '@paxon/messenger'
 import { ManualClock, MemoryNetwork } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Island } from '../../../../testing/priest/island.js'
 import { Counts } from '../../src/metrics/counts.js'
 import type { Requester } from '../../src/requester.js'
@@ -337,9 +337,9 @@ test('however many ask for the status in a turn, it is made once', () => {
   }
 })
 
-test('messages that leave together are divided in order, and no part has more than a frame can hold', () => {
+test('messages that leave together are divided in order, and no part has more than a frame can hold', async () => {
   const reply = fc.nat(3_000_000).map((size) => answer(size, size))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(reply, { maxLength: 12 }), (replies) => {
       const frames = splitIntoFrames(replies)
       expect(frames.flat()).toEqual(replies)

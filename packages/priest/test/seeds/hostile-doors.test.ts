@@ -1,7 +1,7 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { decodePeerFrame, encodeHello, encodePeerFrame, encodeRequests } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   CLOSED_MIN,
   FAULTY,
@@ -13,8 +13,9 @@ import {
 } from '../../../../testing/messenger/storm.js'
 import { drawer, PORT } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { sampled } from '../../../../testing/property-tests.js'
 import { joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
-import { HostileFrames, heapInUse, sampled } from '../../../../testing/wire/hostile-frames.js'
+import { HostileFrames, heapInUse } from '../../../../testing/wire/hostile-frames.js'
 
 jest.setTimeout(120_000)
 
@@ -46,7 +47,7 @@ async function attack(island: Island, strangers: Attack, count: number): Promise
 }
 
 const chance = drawer(11)
-const [aHello] = fc.sample(peerHello, { numRuns: 1, seed: 3 })
+const [aHello] = sampled(peerHello, 1)
 
 const asked = new HostileFrames(
   sampled(fc.array(request, { minLength: 1, maxLength: 3 }).map((all) => joined(encodeRequests(all)))),

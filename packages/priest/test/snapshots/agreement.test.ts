@@ -1,7 +1,7 @@
 import type { SnapshotInfo } from '@paxon/ledger'
 import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Tally } from '../../src/law/tally.js'
 import { SnapshotAgreement } from '../../src/snapshots/agreement.js'
 import {
@@ -68,14 +68,14 @@ const anyPart: fc.Arbitrary<SnapshotPart> = fc.oneof(
   fc.record({ kind: fc.constant('piece'), number, digest, offset: number, bytes: fc.uint8Array() }),
 )
 
-test('what priests tell each other is read back, and nothing else is', () => {
-  fc.assert(
+test('what priests tell each other is read back, and nothing else is', async () => {
+  await fc.assert(
     fc.property(anyPart, (part) => {
       const read = decodeSnapshotPart(encodeSnapshotPart(part))
       expect({ ...read, ...('bytes' in read ? { bytes: new Uint8Array(read.bytes) } : {}) }).toEqual(part)
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 99 }), fc.nat(4), (bytes, kind) => {
       try {
         decodeSnapshotPart(Uint8Array.from([3, kind, ...bytes]))

@@ -1,6 +1,6 @@
 import type { Change } from '@paxon/law'
 import type { Topic } from '@paxon/wire'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { encodeChanges, TopicIndex } from '../../src/store/topics.js'
 
 const text = fc.constantFrom('a', 'ab', 'abc', 'b', 'ba', 'é', '😀', '😀a')
@@ -20,8 +20,8 @@ function concerns(topic: Topic, change: Change): boolean {
   return 'prefix' in topic && change.key.startsWith(topic.prefix)
 }
 
-test('each member gets exactly the changes that concern its topic, in one body', () => {
-  fc.assert(
+test('each member gets exactly the changes that concern its topic, in one body', async () => {
+  await fc.assert(
     fc.property(fc.array(topic), fc.array(fc.nat()), fc.array(change, { minLength: 1 }), (topics, removed, changes) => {
       const index = new TopicIndex<number>()
       for (const [member, of] of topics.entries()) index.add(of, member)

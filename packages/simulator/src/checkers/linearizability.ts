@@ -74,7 +74,7 @@ function withKnownEffects(calls: readonly Call[]): KnownCall[] {
  * repeat until nothing changes.
  */
 function followCasChains(calls: readonly Call[], seenAt: Map<unknown, number>): void {
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false
     for (const { wish, ended } of calls) {
       if (wish.kind !== 'cas' || ended?.how.kind === 'answered') continue

@@ -232,7 +232,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   private async until(withinMs: number, missing: () => Promise<string | null>): Promise<void> {
     const { scheduler, verdict } = this.world
     const answers = new Set<string>()
-    for (let end = 0; ; ) {
+    for (let end = 0; ;) {
       const why = await missing().catch((error: unknown) => {
         if (error instanceof ParliamentError) return `a call fails with ${error.code}`
         throw error

@@ -102,7 +102,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
 
   private async giveCommands(): Promise<void> {
     const { chance, changes } = this
-    for (let given = 0; given < changes.commands && !this.isFinished; ) {
+    for (let given = 0; given < changes.commands && !this.isFinished;) {
       await this.pass(chance.between(0, 2 * changes.pauseMs))
       const roll = await this.attempt(null, () => this.citizen.roll(this.limits()))
       if (this.isFinished) return

@@ -151,7 +151,7 @@ export function forEachReplaced(
   call: (replaces: boolean, from: number, to: number) => void,
 ): void {
   const end = lastOf(run)
-  for (let from = run.from; from <= end; ) {
+  for (let from = run.from; from <= end;) {
     const replaces = replacesEntry(state, from, ballot)
     let to = sameTo(state, from)
     while (to < end && replacesEntry(state, to + 1, ballot) === replaces) to = sameTo(state, to + 1)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { FIGURE_1 } from '../../../../testing/synod/figure-1.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
@@ -82,8 +82,8 @@ describe('B1, B2 and B3 agree with naive second implementations', () => {
   })
   const sets = fc.array(record, { maxLength: 6 })
 
-  test('B1', () => {
-    fc.assert(
+  test('B1', async () => {
+    await fc.assert(
       fc.property(sets, (ballots) => {
         const numbers = new Set(ballots.map((b) => b.ballot.round))
         expect(breachesOfB1(ballots).length === 0).toBe(numbers.size === ballots.length)
@@ -91,8 +91,8 @@ describe('B1, B2 and B3 agree with naive second implementations', () => {
     )
   })
 
-  test('B2', () => {
-    fc.assert(
+  test('B2', async () => {
+    await fc.assert(
       fc.property(sets, (ballots) => {
         let holds = true
         for (let i = 0; i < ballots.length; i++)
@@ -105,8 +105,8 @@ describe('B1, B2 and B3 agree with naive second implementations', () => {
     )
   })
 
-  test('B3', () => {
-    fc.assert(
+  test('B3', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(record, { selector: (b) => b.ballot.round, maxLength: 6 }), (ballots) => {
         const holds = ballots.every((ballot) => {
           const votes = [...(ballot.quorum ?? [])].flatMap((priest) => ballots.filter((b) => b.voters.has(priest)))
@@ -119,14 +119,14 @@ describe('B1, B2 and B3 agree with naive second implementations', () => {
     )
   })
 
-  test('Theorem 1: where the conditions hold, no two ballots succeed with different decrees', () => {
+  test('Theorem 1: where the conditions hold, no two ballots succeed with different decrees', async () => {
     const majorities = fc.subarray(names, { minLength: 3 }).map((list) => new Set(list))
     const some = fc.uniqueArray(fc.record({ ...fields(record), quorum: majorities }), {
       selector: (b) => b.ballot.round,
       maxLength: 4,
     })
     let held = 0
-    fc.assert(
+    await fc.assert(
       fc.property(some, (ballots) => {
         if (breaches(ballots).length > 0) return
         held += 1

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
   type Ballot,
@@ -222,10 +222,10 @@ const PREDICATES = {
 }
 
 describe('appendix: the invariant that proves the basic protocol consistent', () => {
-  test('I1 to I7 hold after every action of the basic protocol', () => {
+  test('I1 to I7 hold after every action of the basic protocol', async () => {
     let cast = 0
     let passed = 0
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 9_999 }), { minLength: 40, maxLength: 120, size: 'max' }), (choices) => {
         const protocol = new BasicProtocol()
         for (const choice of choices) {
@@ -240,9 +240,9 @@ describe('appendix: the invariant that proves the basic protocol consistent', ()
     expect(passed).toBeGreaterThan(3)
   })
 
-  test('a ballot that was given up is judged like one in hand', () => {
+  test('a ballot that was given up is judged like one in hand', async () => {
     let struck = 0
-    fc.assert(
+    await fc.assert(
       fc.property(reached, (state) => {
         const polling = state.priests.filter(({ slip }) => slip.status === 'polling')
         struck += polling.length
@@ -258,8 +258,8 @@ describe('appendix: the invariant that proves the basic protocol consistent', ()
     expect(struck).toBeGreaterThan(0)
   })
 
-  test('LastVotes of priests whose ledgers are unknown are not judged', () => {
-    fc.assert(
+  test('LastVotes of priests whose ledgers are unknown are not judged', async () => {
+    await fc.assert(
       fc.property(reached, (state) => {
         const [first] = state.priests
         const others = state.priests.filter((priest) => priest !== first).map((p) => ({ ...p, outcome: null }))
@@ -272,9 +272,9 @@ describe('appendix: the invariant that proves the basic protocol consistent', ()
     )
   })
 
-  test.each(FAULTS)('%s notices %s', (invariant, _, plant) => {
+  test.each(FAULTS)('%s notices %s', async (invariant, _, plant) => {
     let struck = 0
-    fc.assert(
+    await fc.assert(
       fc.property(reached, (state) => {
         const faulty = plant(state)
         if (faulty === null) return

@@ -115,7 +115,7 @@ test('a president is not stopped by its own clock between two votes for the firs
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')
   const beatFor = (ms: number) => {
-    for (const end = chamber.now + ms; chamber.now < end; ) {
+    for (const end = chamber.now + ms; chamber.now < end;) {
       chamber.wait(50)
       chamber.tick('alpha')
       for (const other of ['beta', 'gamma']) {

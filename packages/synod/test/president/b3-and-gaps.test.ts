@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
@@ -117,9 +117,9 @@ describe('a LastVote in pages covers only the numbers that its pages speak for',
     arrive: fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }),
   })
 
-  test('a legislator that covers a number has told its vote for it, whichever pages have arrived', () => {
+  test('a legislator that covers a number has told its vote for it, whichever pages have arrived', async () => {
     const votes = fc.array(fc.option(fc.integer({ min: 1, max: 3 })), { minLength: 6, maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(votes, fc.array(making, { minLength: 1, maxLength: 3 }), (rounds, makings) => {
         const lastVotes = new LastVotes()
         for (const { passedTo, cuts, arrive } of makings) {

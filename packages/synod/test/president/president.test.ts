@@ -324,7 +324,7 @@ alpha syncs
 /** When alpha sends beats within this time, in ms, while the others answer. */
 function beats(chamber: CoreParliament, ms: number): number[] {
   const at: number[] = []
-  for (const end = chamber.now + ms; chamber.now < end; ) {
+  for (const end = chamber.now + ms; chamber.now < end;) {
     chamber.wait(10)
     for (const name of chamber.names) chamber.tick(name)
     if (chamber.letters('alpha', 'beta', 'Beat').length > 0) at.push(chamber.now)

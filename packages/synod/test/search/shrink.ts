@@ -20,7 +20,7 @@ export function shrink(failure: Failure): Failure {
     const again = replay(schedule)
     if (again !== null && checkOf(again) === checkOf(failure)) best = again
   }
-  for (let before = Number.POSITIVE_INFINITY; best.acts.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; best.acts.length < before;) {
     before = best.acts.length
     for (const simpler of SIMPLER_SETUPS) attempt({ ...best, setup: { ...best.setup, ...simpler } })
     for (const size of [64, 16, 8, 4, 3, 2, 1])

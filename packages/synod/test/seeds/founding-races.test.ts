@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { foundingBallotText, nameOf } from '../../src/index.js'
 import { durableSum, FoundingWorld } from '../support/founding-world.js'
 
@@ -147,10 +147,10 @@ function expectFounded(world: FoundingWorld, god: string): void {
   for (const name of NAMES) expect(world.founding(name)).toEqual(world.passed()[0])
 }
 
-test('gods killed between any two steps never found two parliaments, and the next god founds one', () => {
+test('gods killed between any two steps never found two parliaments, and the next god founds one', async () => {
   let passedBefore = 0
   let votedBefore = 0
-  fc.assert(
+  await fc.assert(
     fc.property(stepsOf(RACES), (steps) => {
       const race = new Race([NAMES])
       race.run(steps)
@@ -169,8 +169,8 @@ test('gods killed between any two steps never found two parliaments, and the nex
   expect(500 - votedBefore).toBeGreaterThan(5)
 })
 
-test('of two gods the one that survives founds the parliament, whatever it has done so far', () => {
-  fc.assert(
+test('of two gods the one that survives founds the parliament, whatever it has done so far', async () => {
+  await fc.assert(
     fc.property(stepsOf({ ...RACES, kill: 0, start: 0 }), fc.boolean(), (steps, first) => {
       const race = new Race([NAMES])
       race.run(steps)
@@ -184,9 +184,9 @@ test('of two gods the one that survives founds the parliament, whatever it has d
   )
 })
 
-test('with gods that name different priests, and priests that lose their folders, no two parliaments share a seat', () => {
+test('with gods that name different priests, and priests that lose their folders, no two parliaments share a seat', async () => {
   let passed = 0
-  fc.assert(
+  await fc.assert(
     fc.property(stepsOf({ ...RACES, wipe: 1 }), (steps) => {
       const race = new Race(OTHER_ROLLS)
       race.run(steps)

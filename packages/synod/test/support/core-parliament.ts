@@ -201,7 +201,7 @@ export class CoreParliament extends ScriptedParliament {
    * @returns whether the condition held
    */
   live(ms: number, chance: () => number, until: () => boolean = () => false): boolean {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       if (until()) return true
       this.now += LETTER_MS
       const arriving = this.pool.filter((letter) => this.isDue(letter))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { joined, message, reply, request } from '../../../../testing/wire/arbitraries.js'
 import { messageOf } from '../../../../testing/wire/builders.js'
 import {
@@ -126,8 +126,8 @@ describe('messages between priests', () => {
   ].map((message) => [JSON.parse(message).type, `{"messages":[${message},${VOTE}]}`])
   const same = (head: string) => expect(outcome(decodePeerFrame, head)).toEqual(byParser(decodePeerFrame, head))
 
-  test('are written as JSON.stringify writes them, and are the same each time that they are read', () => {
-    fc.assert(
+  test('are written as JSON.stringify writes them, and are the same each time that they are read', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 2 }), (messages) => {
         const said = { messages, forwarded: [] }
         const frame = joined(encodePeerFrame(said))
@@ -138,13 +138,13 @@ describe('messages between priests', () => {
     )
   })
 
-  test.each(HEADS)('%s that is read byte by byte is what the general way makes of it', (_, head) => {
+  test.each(HEADS)('%s that is read byte by byte is what the general way makes of it', async (_, head) => {
     expect(outcome(decodePeerFrame, head)).toMatchObject({ messages: [{}, { from: 41 }] })
     same(head)
-    fc.assert(fc.property(twisted(head), same), { numRuns: 1_000 })
+    await fc.assert(fc.property(twisted(head), same), { numRuns: 1_000 })
     const [first, second] = JSON.parse(head).messages
     const sameWith = (...messages: object[]) => same(JSON.stringify({ messages }))
-    fc.assert(
+    await fc.assert(
       fc.property(changed(first), changed(second), (one, other) => {
         sameWith(one, second)
         sameWith(first, other)
@@ -191,14 +191,14 @@ describe('heads with columns', () => {
     ['events', decodeReplies, EVENTS],
   ] as const
 
-  test.each(KINDS)('%s that are read byte by byte are what the schema makes of them', (_, decode, head) => {
+  test.each(KINDS)('%s that are read byte by byte are what the schema makes of them', async (_, decode, head) => {
     // Names are learnt from the first head.
     expect(outcome(decode, head)).toHaveLength(2)
     expect(outcome(decode, head)).toEqual(byParser(decode, head))
     const same = (other: string) => expect(outcome(decode, other)).toEqual(byParser(decode, other))
-    fc.assert(fc.property(twisted(head), same), { numRuns: 2_000 })
+    await fc.assert(fc.property(twisted(head), same), { numRuns: 2_000 })
     const [fields] = JSON.parse(head)
-    fc.assert(
+    await fc.assert(
       fc.property(changed(fields), (other) => same(JSON.stringify([other]))),
       { numRuns: 400 },
     )
@@ -221,11 +221,11 @@ describe('heads with columns', () => {
     for (const other of withEdges(head)) expect(outcome(decode, other)).toEqual(byParser(decode, other))
   })
 
-  test('are written as JSON.stringify writes them, and read back', () => {
+  test('are written as JSON.stringify writes them, and read back', async () => {
     // Each message comes twice, so that some share a head.
     const twice = <M>(one: fc.Arbitrary<M>) =>
       fc.array(one, { minLength: 1, maxLength: 3 }).map((some) => some.flatMap((each) => [each, each]))
-    fc.assert(
+    await fc.assert(
       fc.property(twice(request), twice(reply), (requests, replies) => {
         const [asked, answered] = [joined(encodeRequests(requests)), joined(encodeReplies(replies))]
         expect([decodeRequests(asked), decodeReplies(answered)]).toEqual([requests, replies])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import {
   godMessage,
   joined,
@@ -64,23 +64,23 @@ const whole = fc.oneof(
   proofMessage.map((said) => joined(encodeProofMessage(said))),
 )
 
-test('any bytes are decoded or are a bad frame', () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), expectNoCrash), { numRuns: 300 })
+test('any bytes are decoded or are a bad frame', async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), expectNoCrash), { numRuns: 300 })
 })
 
-test('any JSON as a head is decoded or is a bad frame', () => {
+test('any JSON as a head is decoded or is a bad frame', async () => {
   const head = fc.oneof(
     fc.json({ maxDepth: 5 }),
     fc.jsonValue().map((value) => JSON.stringify([value])),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(head, fc.uint8Array({ maxLength: 20 }), (json, behind) => expectNoCrash(withHead(json, behind))),
     { numRuns: 300 },
   )
 })
 
-test('frames with a byte changed, cut or longer are decoded or are bad frames', () => {
-  fc.assert(
+test('frames with a byte changed, cut or longer are decoded or are bad frames', async () => {
+  await fc.assert(
     fc.property(
       whole,
       fc.nat(),
@@ -114,8 +114,8 @@ const ODD = [
   '"__proto__"',
 ]
 
-test('frames with one value replaced by any other are decoded or are bad frames', () => {
-  fc.assert(
+test('frames with one value replaced by any other are decoded or are bad frames', async () => {
+  await fc.assert(
     fc.property(whole, fc.nat(), fc.constantFrom(...ODD), (frame, at, odd) => {
       const headEnd = 4 + new DataView(frame.buffer, frame.byteOffset).getUint32(0, true)
       const json = new TextDecoder().decode(frame.subarray(4, headEnd))
