@@ -13,7 +13,7 @@ test("a chained write may fail if a write that overtook it has acknowledged its 
     encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }),
     write(1, 0, putBody('k', 'first')),
     write(3, 1, putBody('other', '')),
-    write(2, 0, chainedTransaction({ if: [{ key: 'k', after: 1 }], then: [{ put: 'k', value: 'chained' }] })),
+    write(2, 0, chainedTransaction({ if: [{ key: 'k', after: 1 }], then: [{ put: 'k', value: 'chained' }], else: [] })),
   ])
   expect([verdict.why, checker.model.keys.after(4, 'k')?.value]).toEqual([null, 'first'])
 })
