@@ -62,6 +62,9 @@ const SUITES = {
 /** Their tests wait for several things in turn, so they get more than the usual time. */
 const PATIENT = ['timing', 'processes', 'long']
 
+/** Libraries that are published only as ES modules. */
+const ES_MODULES = '(?:fast-check|asn1js|@peculiar)'
+
 const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites) => ({
   displayName,
   testMatch: [
@@ -76,13 +79,12 @@ const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites
     ...(PATIENT.includes(displayName) ? ['<rootDir>/testing/processes/jest-timeout.ts'] : []),
   ],
   transform: {
-    '^.+\\.ts$|/(?:examples|testing|node_modules/fast-check)/.+\\.js$': [
+    [`\\.ts$|/(?:examples|testing|node_modules/${ES_MODULES})/.+\\.js$`]: [
       '@swc/jest',
       { jsc: { parser: { syntax: 'typescript' }, target: 'es2024' }, module: { type: 'commonjs' } },
     ],
   },
-  // fast-check is published only as an ES module.
-  transformIgnorePatterns: ['/node_modules/(?!fast-check/)'],
+  transformIgnorePatterns: [`/node_modules/(?!${ES_MODULES}/)`],
   moduleNameMapper: {
     '^paxon$': '<rootDir>/packages/parliament/src/library.ts',
     '^paxon/([a-z-]+)$': '<rootDir>/packages/parliament/src/entries/$1.ts',

@@ -15,6 +15,7 @@ const PROGRAMS = [
   'docker',
   'firefox-esr',
   'ip',
+  'micromamba',
   'mkfs.ext4',
   'mkfs.xfs',
   'mmdebstrap',
@@ -28,15 +29,7 @@ const PROGRAMS = [
   'unshare',
 ]
 
-/** The Node that it installs says its version, and otherwise acts like the installed one. */
-const MICROMAMBA = `mkdir -p "$5/bin"
-printf '#!/bin/sh\\nVERSION=v%s exec %s "$@"\\n' "\${8#*=}" "\${0%/*}/node" >"$5/bin/node"
-chmod +x "$5/bin/node"`
-
-/**
- * Runs a copy of `.ci/run` among stand-ins for all scripts and programs. Its `apt-get` installs nothing, and each script
- * prints on which Node it runs.
- */
+/** Runs a copy of `.ci/run` among stand-ins for all scripts and programs. Its `apt-get` installs nothing. */
 function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as string[] } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'ci-'))
   const standIn = (path: string, text: string) => {
@@ -47,15 +40,13 @@ function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as s
   try {
     cpSync(join(ROOT, '.ci'), join(folder, 'clone/.ci'), { recursive: true })
     for (const name of readdirSync(join(ROOT, 'scripts')))
-      standIn(`clone/scripts/${name}`, `echo "on $(node --version) with TIMED=$TIMED"\n${failIf(`${name} $1`)}`)
+      standIn(`clone/scripts/${name}`, `echo "TIMED=$TIMED"\n${failIf(`${name} $1`)}`)
     standIn('clone/node_modules/.bin/biome', failIf('biome'))
-    if (lacking !== 'micromamba') standIn('bin/micromamba', failing === 'micromamba' ? 'exit 1' : MICROMAMBA)
     for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
     standIn('bin/id', `echo ${user}`)
     standIn('bin/uname', 'echo Linux x86_64')
-    const version = `[ "$1" != --version ] || echo "\${VERSION:-v22.12.0}"`
     const count = '[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))'
-    standIn('bin/node', `${version}\n${count}\n${failIf('$2')}`)
+    standIn('bin/node', `${count}\n${failIf('$2')}`)
     const paths = execFileSync('bash', ['-c', 'type -P "$@"', '', ...TOOLS], { encoding: 'utf8' }).split('\n')
     for (const [i, name] of TOOLS.entries()) symlinkSync(paths[i] ?? '', join(folder, 'bin', name))
     const env = { PATH: join(folder, 'bin'), CI: 'true', SYSTEM_PYTHON: 'python3' }
@@ -113,16 +104,6 @@ test('the gate has the same seeds in each run and wide bounds, and --all has fre
   expect(all.stdout).not.toMatch(/ --seed 1\b|TIMED=\n/)
   const simulation = commandsIn(runCi({ flags: ['long'] })).find((command) => command.includes('simulate --seed'))
   expect([typeof simulation, commandsIn(all).includes(`${simulation}`)]).toEqual(['string', false])
-})
-
-test('the quick tests take the installed Node, and all others that of the image', () => {
-  const [, image] = /^FROM node:(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? []
-  const { stdout } = runCi({ flags: ['quick', 'heavy'] })
-  expect(stdout.match(/(?<=^on v)\d+/gm)).toEqual(['22', image])
-})
-
-test('a Node that cannot be installed makes the run fail', () => {
-  expect(runCi({ failing: 'micromamba', flags: ['heavy'] }).status).toBe(1)
 })
 
 test('with names of parts it runs only those, and refuses an unknown name', () => {

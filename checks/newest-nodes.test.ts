@@ -3,10 +3,8 @@ import { pathToFileURL } from 'node:url'
 import { Cluster } from '../testing/processes/cluster.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/**
- * Runs `serve` with TLS on the newest release of each supported Node. The npm registry has those before conda-forge.
- */
-const MAJORS = [26]
+/** Runs `serve` with TLS on the newest release of Node 26. The npm registry has it before conda-forge. */
+const MAJOR = 26
 const PLATFORM = `${process.platform}-${process.arch}`
 const PACKAGE = PLATFORM === 'darwin-arm64' ? `node-bin-${PLATFORM}` : `node-${PLATFORM}`
 const ROOT = join(__dirname, '..')
@@ -33,10 +31,10 @@ jest.setTimeout(300_000)
 const sandbox = new Sandbox({ isNewest: true })
 afterAll(() => sandbox.remove())
 
-test.each(MAJORS)('on the newest Node %d, no dial fails in a healthy parliament', async (major) => {
-  const folder = sandbox.folder(`node-${major}`)
+test('on the newest Node, no dial fails in a healthy parliament', async () => {
+  const folder = sandbox.folder(`node-${MAJOR}`)
   // For a range, npm would install the version with the tag "latest", even if there is a newer one.
-  const { stdout } = await sandbox.run(folder, 'npm', 'view', `${PACKAGE}@${major}`, 'version', '--json')
+  const { stdout } = await sandbox.run(folder, 'npm', 'view', `${PACKAGE}@${MAJOR}`, 'version', '--json')
   const versions: string[] = [JSON.parse(stdout)].flat()
   const newest = versions.sort(new Intl.Collator('en', { numeric: true }).compare).at(-1)
   await sandbox.install(folder, '--ignore-scripts', `${PACKAGE}@${newest}`)

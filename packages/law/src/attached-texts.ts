@@ -32,11 +32,10 @@ export const jsonPartOf = (bytes: Uint8Array): Uint8Array =>
 
 /**
  * Whether a string is sent as raw bytes after the JSON. A string with a lone surrogate is not, since it has no UTF-8
- * form. Browsers from before 2023 lack `isWellFormed`, and attach nothing.
+ * form.
  */
 const getsAttached = (text: string): boolean =>
-  (text.length >= LONG_CHARS || (text.length >= QUOTED_CHARS && text.includes('"'))) &&
-  (text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === true
+  (text.length >= LONG_CHARS || (text.length >= QUOTED_CHARS && text.includes('"'))) && text.isWellFormed()
 
 /**
  * Returns a value's encoded size when long strings follow the JSON as raw bytes, excluding their 4-byte header. It

@@ -124,8 +124,7 @@ export function checkText(name: string, text: unknown, isOfKeys = false): assert
     const advice = (name === 'value' || name === 'to') && !isThenable(text) ? ' For other values use json().' : ''
     throw badRequest(`${name} is ${nameValue(text)}: it must be a string.${advice}`)
   }
-  // Browsers from before 2023 do not have `isWellFormed`.
-  if ((text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === false && (isOfKeys || isKeyName(name)))
+  if (!text.isWellFormed() && (isOfKeys || isKeyName(name)))
     throw badRequest(`${name} has half of a character (a lone surrogate): cut texts between whole characters.`)
 }
 
