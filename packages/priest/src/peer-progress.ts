@@ -33,6 +33,8 @@ export class PeerProgress {
     this.batches = batches
     this.recorded = recorded
     this.startedAt = passedTo
+    // A peer that has shaken hands during the replay may be gone by now.
+    if (batches.peerLedgers.some(({ birth }) => this.isUnrecorded(birth))) this.staleAt = Number.NEGATIVE_INFINITY
   }
 
   received({ name, birth }: Identity, message: Message): void {
@@ -46,8 +48,7 @@ export class PeerProgress {
 
   /** Notes a handshake, whose batch number stands for the reports that were missed. @param knownTo the last decree */
   met({ name, birth }: Identity, knownTo: number, now: number): void {
-    const batchIn = (peers: readonly PeerLedger[]) => peers.find((peer) => peer.birth === birth)?.batch ?? 0
-    const wasMissed = !this.greeted.has(birth) && batchIn(this.batches.peerLedgers) > batchIn(this.recorded)
+    const wasMissed = !this.greeted.has(birth) && this.isUnrecorded(birth)
     this.greeted.add(birth)
     if (this.isNews(name, knownTo)) this.staleAt = now
     else if (wasMissed) this.staleAt = Math.min(this.staleAt, now + MISSED_MS)
@@ -59,6 +60,11 @@ export class PeerProgress {
     this.staleAt = Number.POSITIVE_INFINITY
     this.recordedAt = now
     return { type: 'PeerLedgers', peers: this.batches.peerLedgers }
+  }
+
+  private isUnrecorded(birth: Birth): boolean {
+    const batchIn = (peers: readonly PeerLedger[]) => peers.find((peer) => peer.birth === birth)?.batch ?? 0
+    return batchIn(this.batches.peerLedgers) > batchIn(this.recorded)
   }
 
   private isNews(name: Name, decree: number): boolean {

@@ -2,6 +2,7 @@ import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
+import { Member } from '../src/member.js'
 import { PeerProgress } from '../src/peer-progress.js'
 
 /**
@@ -22,13 +23,29 @@ async function followersMeet(isPutBack: boolean, by = 'a report') {
   const copy = copied.disk.copyOf(folder)
   if (by !== 'a report') island.hub.cut(copied.name, witness.name)
   await settled(island, writer.put('order', 'open'))
-  if (by === 'its start') {
-    await island.pass(1_000)
+  const restart = async () => {
     witness.kill()
+    void witness.start()
+    await island.pass(1_500)
+  }
+  if (by === 'its start' || by === 'its replay') {
+    await island.pass(1_000)
+    // This start records the president's progress, so that the next has no other cause for a record.
+    await restart()
+    await island.pass(1_500)
+    const enter = Member.enter.bind(Member)
+    const replay = jest.spyOn(Member, 'enter')
+    if (by === 'its replay') replay.mockImplementationOnce(() => {})
     island.hub.reset(copied.name, witness.name)
     island.hub.mend(copied.name, witness.name)
-    void witness.start()
-    await island.pass(1_000)
+    await restart()
+    if (by === 'its replay') {
+      island.hub.cut(copied.name, witness.name)
+      island.hub.reset(copied.name, witness.name)
+      await island.pass(100)
+      for (const given of replay.mock.calls) enter(...given)
+    }
+    replay.mockRestore()
   }
   await island.pass(1_000)
   if (isCutOff) {
@@ -43,6 +60,7 @@ async function followersMeet(isPutBack: boolean, by = 'a report') {
   president.kill()
   copied.kill()
   if (isPutBack) copied.disk.putBack(folder, copy)
+  island.hub.mend(copied.name, witness.name)
   for (const host of [copied, witness]) void host.start()
   const read = async () => {
     const reader = citizenOf(island, [witness.name])
@@ -52,7 +70,7 @@ async function followersMeet(isPutBack: boolean, by = 'a report') {
   return { president, copied, read }
 }
 
-test.each(['a report', 'a handshake', 'its start'])(
+test.each(['a report', 'a handshake', 'its start', 'its replay'])(
   'a follower exposes an old copy of the other by %s, also after its own restart',
   async (by) => {
     const { president, copied, read } = await followersMeet(true, by)
@@ -63,6 +81,16 @@ test.each(['a report', 'a handshake', 'its start'])(
     expect((await read()).value).toBe('paid')
   },
 )
+
+test('a first handshake does not postpone a record that is due', () => {
+  const peer = { name: 'beta', birth: '0000000000000002' } as never
+  const batches = { peerLedgers: [] as object[], batchReceived() {} }
+  const progress = new PeerProgress(batches as never, 5, [])
+  progress.received({ name: 'gamma' } as never, { type: 'Beat', upTo: 6 } as never)
+  batches.peerLedgers.push({ ...(peer as object), batch: 9 })
+  progress.met(peer, 5, 0)
+  expect(progress.recordDue(0)).toMatchObject({ type: 'PeerLedgers' })
+})
 
 test('two followers with intact ledgers go on without the president', async () => {
   const { read } = await followersMeet(false)

@@ -67,8 +67,10 @@ afterEach(() => jest.restoreAllMocks())
 
 describe('a value of 1 MB on narrow links, with one priest away,', () => {
   test.each([64, 250, 1_000])('is sent once at %i bytes/ms, and causes no election', async (rate) => {
-    const { president, one, other, narrow, writerAt, ballots, sent } = await parliament()
+    const { island, president, one, other, narrow, writerAt, ballots, sent } = await parliament()
     const { write } = await writerAt(president)
+    // The priests first record their peers' progress, which would cost another sync.
+    await island.pass(1_500)
     other.kill()
     narrow(rate)
     one.syncMs = () => 100
