@@ -65,12 +65,25 @@ test.each([
   expect(await island.citizen().get(key)).toMatchObject({ value: '1' })
 })
 
-test('a client that offers HTTP/2, as that of Java does, is answered in HTTP/1.1', async () => {
+describe('a client that offers HTTP/2, as that of Java does,', () => {
   const offer = ['connection: Upgrade, HTTP2-Settings', 'upgrade: h2c', 'http2-settings: AAMAAABk']
-  const raw = await island.raw(`${head('PUT /v1/keys/java', ...offer, 'content-length: 6')}coffee`)
-  await raw.gets('"version"')
-  raw.socket.write(head('GET /v1/keys/java', ...offer))
-  await raw.gets('coffee')
+
+  test('is answered in HTTP/1.1', async () => {
+    const raw = await island.raw(`${head('PUT /v1/keys/java', ...offer, 'content-length: 6')}coffee`)
+    await raw.gets('"version"')
+    await (await island.raw(head('GET /v1/keys/java', ...offer))).gets('coffee')
+  })
+
+  test('cannot take a later answer for that of a request behind the offer', async () => {
+    const { socket } = await island.raw(head('GET /v1/keys/java', ...offer) + head('GET /v1/keys/none'))
+    let received = ''
+    socket.on('data', (part) => {
+      received += part
+    })
+    socket.once('data', () => socket.write(head('GET /v1/keys/java', 'connection: close')))
+    await new Promise((closed) => socket.once('close', closed))
+    expect(received.match(/HTTP\/1.1 \d+/g)).toHaveLength(1)
+  })
 })
 
 test('HEAD is answered like GET without the body, also for streams, and the connection goes on', async () => {

@@ -152,6 +152,8 @@ export function listenForWebSockets(
 
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
     if (!hasRoomFor(request, response)) return
+    // Node drops what arrives just behind a declined upgrade, so the client could mistake a later answer for its own.
+    if (request.headers.upgrade !== undefined) response.shouldKeepAlive = false
     const wantsWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket'
     if (tls?.refuses(request, wantsWebSocket)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
     if (serve?.(request, response)) return
@@ -215,7 +217,9 @@ function rejectionOf(request: IncomingMessage, open: OpenDoor, settings: WebSock
   const { origin } = request.headers
   const isAllowed = origin === undefined || (open.name === 'citizen' && settings.allowOrigins.includes(origin))
   if (!isAllowed) return statusLine(403)
-  if (!offersOurProtocol(request)) return statusLine(400)
+  // With a body, Node hands over a wrapper instead of the socket, and unsent bytes would not be counted.
+  const hasBody = Number(request.headers['content-length']) > 0 || request.headers['transfer-encoding'] !== undefined
+  if (hasBody || !offersOurProtocol(request)) return statusLine(400)
   if (open.connections.size >= open.door.maxConnections) return FULL
   return open.door.admits?.(request.socket.remoteAddress ?? '') === false ? TOO_MANY_NEW : null
 }

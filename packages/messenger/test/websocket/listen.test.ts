@@ -97,6 +97,18 @@ describe('an upgrade', () => {
     expect(port.accepted.peer).toEqual([])
   })
 
+  test('must have no body', async () => {
+    await open()
+    expect(await statusOf('/peer', { 'Content-Length': '1' })).toBe('HTTP/1.1 400 Bad Request')
+    expect(await statusOf('/peer', { 'Transfer-Encoding': 'chunked' })).toBe('HTTP/1.1 400 Bad Request')
+    expect(await statusOf('/peer', { 'Content-Length': '0' })).toBe(SWITCHED)
+  })
+
+  test('can have a target in absolute form', async () => {
+    await open()
+    expect(await statusOf('http://localhost:1/peer', {})).toBe(SWITCHED)
+  })
+
   test('to an unknown path is 404', async () => {
     await open()
     for (const path of ['/', '/god', '/peers', '/peer/', '//peer', '/constructor']) {
