@@ -11,7 +11,7 @@ const DEADLINE_MS = 500_000
  * npm takes the versions that were published before this day, so that no release of others can fail a commit. Raise it
  * when package.json names a later version.
  */
-const VERSIONS_BEFORE = '2027-01-08'
+const VERSIONS_BEFORE = '2027-01-09'
 const ROOT = join(__dirname, '../..')
 
 /** Folders outside of the clone. With a registry of its own, programs there run without the settings of the user. */
