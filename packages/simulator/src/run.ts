@@ -342,6 +342,7 @@ class SeedRun {
     await deploys.run(() => {
       faults.end()
       world.messengers.becomeReliable()
+      for (const host of hosts) host.upgrade()
       for (const host of hosts) host.restartIfDamaged()
       return !faults.ledgerFaults.hasLostMajority
     })
@@ -359,6 +360,7 @@ class SeedRun {
     if (!world.verdict.isClean) return
     faults.end()
     world.messengers.becomeReliable()
+    for (const host of hosts) host.upgrade()
     administrator.finish()
     if (faults.ledgerFaults.hasLostMajority || !(await this.toleratesLiveDamage()) || !(await this.becomesWhole()))
       return

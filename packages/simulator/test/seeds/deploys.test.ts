@@ -16,3 +16,12 @@ test.each([
   for (let seed = 1; seed <= 30 && ending === 'clean'; seed++) ({ ending } = await simulateDeploys({ seed }))
   expect(ending).not.toBe('clean')
 })
+
+// A priest that goes back to an older release just as the level rises is rightly shut out until it is upgraded.
+test('the deploys of a law end with all priests on this release', async () => {
+  const lines: string[] = []
+  const outcome = await simulateDeploys({ seed: 2_100_000_020, onLine: (line) => lines.push(line) })
+  expect(outcome).toMatchObject({ why: null })
+  expect(outcome.plan.olderReleaseShare).toBeGreaterThan(0)
+  expect(lines.some((line) => line.includes('to feature level 10'))).toBe(true)
+})

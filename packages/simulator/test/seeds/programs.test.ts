@@ -130,7 +130,7 @@ describe('a planted bug is found:', () => {
         real = consume.apply(this, given)
         return real
       }
-      const late = this.put('detour', '').then(begin, begin)
+      const late = this.put('detour', '').then(begin, ({ code }) => (code === 'CLOSED' ? undefined : begin()))
       return Object.assign(late, { ready: Promise.resolve(), end: async () => await real?.end?.() })
     })
     expect(await firstComplaint(only({ jobs: ['write', 'consume'], lifeMs: 1e9 }))).toMatch(/the consumer has skipped/)
