@@ -1,4 +1,15 @@
-import { KeyValueLaw, putBody } from '@paxon/law'
+import {
+  encodeEnvelope,
+  FINGERPRINT_CHARS,
+  KeyValueLaw,
+  LATEST_LEVEL,
+  LawExecutor,
+  ONCE_ID_CHARS,
+  putBody,
+  withTag,
+} from '@paxon/law'
+import { checkRepeats } from '../src/checkers/repeats.js'
+import { Verdict } from '../src/outcome.js'
 import { FaultyLaw } from '../src/world/faulty-law.js'
 import { History, type Reply } from '../src/world/history.js'
 
@@ -47,4 +58,21 @@ test.each([
 test('a call is not excused once a put has overwritten the wrong value', () => {
   const { faulty, read } = corruptedLaw()
   expect(faulty.mayHaveAnswered(read({ decree: 4, value: 'bb', version: 4 }))).toBe(false)
+})
+
+test.each([
+  [' ', true],
+  ['0', false],
+])('if a faulty law adds %j to the answer of a tagged write, that is the same result: %s', (added, isClean) => {
+  const id = 'a'.repeat(ONCE_ID_CHARS)
+  const body = withTag(putBody('k', 'v'), { id, fingerprint: '_'.repeat(FINGERPRINT_CHARS) })
+  const session = encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 })
+  const write = encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body })
+  const executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level: LATEST_LEVEL })
+  executor.apply(1, session)
+  const { bytes } = executor.apply(2, write) as { bytes: Uint8Array }
+  const told = [{ decree: 2, answer: Buffer.concat([bytes, Buffer.from(added)]) }]
+  const verdict = new Verdict(() => {})
+  checkRepeats([{ id, counter: 'k', told }], [session, write], LATEST_LEVEL, verdict)
+  expect(verdict.isClean).toBe(isClean)
 })

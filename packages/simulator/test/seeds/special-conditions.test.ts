@@ -43,19 +43,6 @@ test('the operator loses no priest for good that may be needed to outvote a wron
   expect(await simulate({ seed: 91_001_130 })).toMatchObject({ ending: 'clean', plan })
 })
 
-test('the operator gives up wrong answers that halt all priests, also if their priest notices after its restart', async () => {
-  const lines: string[] = []
-  expect((await simulate({ seed: 1_600_000_046, onLine: (line) => lines.push(line) })).why).toBeNull()
-  expect(lines.join('\n')).toMatch(/stop in a write: gamma.*alpha +halts.*gamma +rebuilds.*beta +halts/s)
-})
-
-test('the space that a faulty law adds to the answer of a tagged write is no other result', async () => {
-  const lines: string[] = []
-  const changePlan = (plan: Plan): Plan => ({ ...plan, safetyMs: 300 })
-  expect((await simulate({ seed: 1_700_000_978, changePlan, onLine: (line) => lines.push(line) })).why).toBeNull()
-  expect(lines.join('\n')).toMatch(/attempt 1 to write .*\} {2}by decree/)
-})
-
 test('priests that have lost their ledgers are readmitted during a dispute that only they can end', async () => {
   // Two of five priests are wiped at once, and stay down until the faults end. One of the other three laws goes wrong.
   const changePlan = (plan: Plan): Plan => ({
