@@ -141,6 +141,7 @@ export class Door implements HttpDoor {
   private async serve(request: OpenRequest): Promise<void> {
     const { exchange } = request
     const { target } = exchange
+    const arrivedAfter = this.host.applied()
     // Treat HEAD as GET; Node omits the body.
     const method = request.isHead ? 'GET' : exchange.method
     // Reject HTTP pipelining: this request would run concurrently with the previous one, and might overtake it.
@@ -190,6 +191,7 @@ export class Door implements HttpDoor {
       host: this.host,
       condition,
       idempotencyKey,
+      arrivedAfter,
       key,
       query,
       body,

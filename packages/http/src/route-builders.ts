@@ -42,6 +42,8 @@ export interface RouteCall {
   readonly condition: Precondition | null
   /** Null if the request has none, or its route needs none. */
   readonly idempotencyKey: string | null
+  /** The last decree that the priest had applied when the request's headers arrived. */
+  readonly arrivedAfter: number
   /** Key, query and body are still undecoded. */
   readonly key: string
   readonly query: string
@@ -116,10 +118,10 @@ export function byUrl<Takes extends z.ZodObject>(
 
 /** Gives a request with an `Idempotency-Key` its fingerprint. A repeat may have other limits on its time. */
 function noteRequest(call: RouteCall, id: string, given = {}, texts = {}): void {
-  const { request, idempotencyKey, condition, host } = call
+  const { request, idempotencyKey, condition, arrivedAfter } = call
   if (idempotencyKey === null) return
   const what = [id, { ...given, deadlineMs: undefined, waitMs: undefined }, texts, condition]
-  request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what, host.applied())
+  request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what, arrivedAfter)
 }
 
 /** Returns the calls with which a route writes. */
