@@ -14,6 +14,8 @@ const SUM = 'sum'
 const COUNT = 'count'
 /** The probabilities that an operator asks for a rebuild during a call, and that a program ends at a step of one. */
 const [REBUILD_SHARE, INTERRUPT_SHARE] = [0.4, 0.15]
+/** A handler writes extra keys only in this many batches, or a decree of many changes would take minutes to simulate. */
+const COPYING_BATCHES = 60
 const KEYS = { prefix: ORDERS }
 /**
  * One decree's changes may be split over several batches. This is the probability that a program exits during any but
@@ -272,7 +274,7 @@ class Instance {
       if (change.version % this.badEvery === 0) throw new OwnError('a bad change')
       // Write extra keys for puts but not for deletions. Transaction sizes then vary, so the library cannot predict
       // them from earlier batches.
-      const copies = change.value === null ? 0 : this.copies
+      const copies = change.value === null || this.batches > COPYING_BATCHES ? 0 : this.copies
       await guarded(() => {
         for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${at}/${copy}`)
         attempt.put(tx, markOf(change))
