@@ -49,7 +49,7 @@ const { build, transform } = await import('esbuild')
 const COPIED = [
   '@peculiar/asn1-schema',
   '@peculiar/asn1-x509',
-  'asn1js',
+
   'damerau-levenshtein',
   'pino',
   'sorted-btree',

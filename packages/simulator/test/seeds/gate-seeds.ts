@@ -5,7 +5,7 @@
 export const WHOLE = { seed: 7_969, seeds: 60 } as const
 export const PROGRAMS = { seed: 209, seeds: 32 } as const
 /** In the first of these a client reads a corrupted value, which few seeds reach. */
-export const CORRUPTED = { seed: 5_220, seeds: 2 } as const
+export const CORRUPTED = { seed: 5_497, seeds: 2 } as const
 
 export interface Seeds {
   readonly seed: number
