@@ -65,6 +65,22 @@ test.each([
   expect(await island.citizen().get(key)).toMatchObject({ value: '1' })
 })
 
+test("an attempt whose body arrives after its repeat does not give up that one's place", async () => {
+  const lock = { name: 'late', ttlMs: 30_000 }
+  const held = await island.call('lock', lock)
+  const body = (waitMs: number) => JSON.stringify({ ...lock, waitMs })
+  const start = (waitMs: number, ...more: string[]) =>
+    head('POST /v1/lock', 'idempotency-key: late', `content-length: ${body(waitMs).length}`, ...more)
+  const first = await island.raw(start(0, 'expect: 100-continue'))
+  await first.gets('100 Continue')
+  const repeat = await island.raw(start(20_000) + body(20_000))
+  await eventually('its place', async () => (await island.call('lockStatus', { name: 'late' })).waiting.length > 0)
+  first.socket.write(body(0))
+  await first.gets('HTTP/1.1 504')
+  await island.call('end', { lease: held.lease })
+  await repeat.gets('"token"')
+})
+
 describe('a client that offers HTTP/2, as that of Java does,', () => {
   const offer = ['connection: Upgrade, HTTP2-Settings', 'upgrade: h2c', 'http2-settings: AAMAAABk']
 
@@ -74,16 +90,19 @@ describe('a client that offers HTTP/2, as that of Java does,', () => {
     await (await island.raw(head('GET /v1/keys/java', ...offer))).gets('coffee')
   })
 
-  test('cannot take a later answer for that of a request behind the offer', async () => {
-    const { socket } = await island.raw(head('GET /v1/keys/java', ...offer) + head('GET /v1/keys/none'))
-    let received = ''
-    socket.on('data', (part) => {
-      received += part
-    })
-    socket.once('data', () => socket.write(head('GET /v1/keys/java', 'connection: close')))
-    await new Promise((closed) => socket.once('close', closed))
-    expect(received.match(/HTTP\/1.1 \d+/g)).toHaveLength(1)
-  })
+  test.each(['accept: */*', 'expect: more'])(
+    'cannot take a later answer for that of a request behind the offer, with %s',
+    async (header) => {
+      const { socket } = await island.raw(head('GET /v1/keys/java', ...offer, header) + head('GET /v1/keys/none'))
+      let received = ''
+      socket.on('data', (part) => {
+        received += part
+      })
+      socket.once('data', () => socket.write(head('GET /v1/keys/java', 'connection: close')))
+      await new Promise((closed) => socket.once('close', closed))
+      expect(received.match(/HTTP\/1.1 \d+/g)).toHaveLength(1)
+    },
+  )
 })
 
 test('HEAD is answered like GET without the body, also for streams, and the connection goes on', async () => {

@@ -69,9 +69,14 @@ export function listenForWebSockets(
     maxConnections += door.maxConnections
   }
 
+  /** The headers cannot tell these requests, since Node 26.1 hides all but the first thousand. */
+  const upgradeOffers = new WeakSet<IncomingMessage>()
   const server = createServer({
     // Java's client and `curl --http2` offer an upgrade to HTTP/2 with each request.
-    shouldUpgradeCallback: (request) => DOOR_NAMES.some((name) => pathOf(request) === `/${name}`),
+    shouldUpgradeCallback(request) {
+      upgradeOffers.add(request)
+      return DOOR_NAMES.some((name) => pathOf(request) === `/${name}`)
+    },
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: settings.requestTimeoutMs,
     requestTimeout: settings.requestTimeoutMs,
@@ -84,6 +89,8 @@ export function listenForWebSockets(
   server.on('connection', onAccepted)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
+  // Node's own refusal would keep the connection, which `onRequest` explains is unsafe after a declined upgrade.
+  server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end())
   server.once('error', onListenError)
   let cancelCheck = () => {}
   // Use a large backlog, since a client that finds it full retries only after a second.
@@ -153,7 +160,7 @@ export function listenForWebSockets(
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
     if (!hasRoomFor(request, response)) return
     // Node drops what arrives just behind a declined upgrade, so the client could mistake a later answer for its own.
-    if (request.headers.upgrade !== undefined) response.shouldKeepAlive = false
+    if (upgradeOffers.has(request)) response.shouldKeepAlive = false
     const wantsWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket'
     if (tls?.refuses(request, wantsWebSocket)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
     if (serve?.(request, response)) return
@@ -180,7 +187,8 @@ export function listenForWebSockets(
       reject(socket, statusLine(404))
       return
     }
-    const status = rejectionOf(request, open, settings)
+    // While a body is due, Node hands over a wrapper instead of the socket, whose unsent bytes would not be counted.
+    const status = socket === request.socket ? rejectionOf(request, open, settings) : statusLine(400)
     if (status !== null) reject(socket, status)
     else open.server.handleUpgrade(request, socket, head, (webSocket) => accept(open, webSocket, request))
   }
@@ -217,9 +225,7 @@ function rejectionOf(request: IncomingMessage, open: OpenDoor, settings: WebSock
   const { origin } = request.headers
   const isAllowed = origin === undefined || (open.name === 'citizen' && settings.allowOrigins.includes(origin))
   if (!isAllowed) return statusLine(403)
-  // With a body, Node hands over a wrapper instead of the socket, and unsent bytes would not be counted.
-  const hasBody = Number(request.headers['content-length']) > 0 || request.headers['transfer-encoding'] !== undefined
-  if (hasBody || !offersOurProtocol(request)) return statusLine(400)
+  if (!offersOurProtocol(request)) return statusLine(400)
   if (open.connections.size >= open.door.maxConnections) return FULL
   return open.door.admits?.(request.socket.remoteAddress ?? '') === false ? TOO_MANY_NEW : null
 }

@@ -101,6 +101,8 @@ describe('an upgrade', () => {
     await open()
     expect(await statusOf('/peer', { 'Content-Length': '1' })).toBe('HTTP/1.1 400 Bad Request')
     expect(await statusOf('/peer', { 'Transfer-Encoding': 'chunked' })).toBe('HTTP/1.1 400 Bad Request')
+    const many = Object.fromEntries(Array.from({ length: 2_100 }, (_, i) => [`x${i}`, 'x']))
+    expect(await statusOf('/peer', { ...many, 'Content-Length': '1' })).toMatch(/ 400 | 431 /)
     expect(await statusOf('/peer', { 'Content-Length': '0' })).toBe(SWITCHED)
   })
 
