@@ -6,7 +6,7 @@ import type { KnownBatches } from './peer-hello.js'
  * progress since the last record.
  */
 const RECORD_MS = 250
-/** How long after a start's handshake this priest records what its last run has missed, if no decree comes first, ms. */
+/** The delay of a record that only a first handshake has made due, ms. A decree meanwhile saves that write. */
 const MISSED_MS = 1_000
 
 /**

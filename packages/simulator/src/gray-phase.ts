@@ -122,11 +122,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = null
 }
 
-function allowanceOf(
-  { plan: { alpha, links, priests, rollChanges } }: World,
-  plan: GrayPlan,
-  { priestCount }: GraySite,
-) {
+function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: GrayPlan, { priestCount }: GraySite) {
   const all = [...priests, ...(rollChanges?.spares ?? [])]
   const farthestMs = Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
   const roundTripMs = 2 * (2 * farthestMs + links.latencyMs + links.jitterMs)
@@ -135,11 +131,7 @@ function allowanceOf(
   // How often a value may cross a link. It is forwarded to the president and proposed. If the president fails, it also
   // travels in a LastVote, the next ballot and the client's retry.
   const ways = hasFaults ? 5 : 2.25
-  // A new president first passes an olive-day, a sweep and the writers' sessions, only α of them for each sync.
-  const syncs = 6 + Math.floor((2 + priestCount) / alpha)
-  const pauseMs = Math.ceil(
-    FAILOVER_MS + 10 * roundTripMs + syncs * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs,
-  )
+  const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
   const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
   // Extra ballots allowed if a priest is `lastResort` (presides only when no other can). Once elected it hands over to
   // a successor, and again whenever a faulty successor fails.

@@ -69,7 +69,7 @@ export function listenForWebSockets(
     maxConnections += door.maxConnections
   }
 
-  /** The headers cannot tell these requests, since Node 26.1 hides all but the first thousand. */
+  /** The requests that offer an upgrade. Node 26.1 keeps only 1,000 headers, so `Upgrade` may be missing from them. */
   const upgradeOffers = new WeakSet<IncomingMessage>()
   const server = createServer({
     // Java's client and `curl --http2` offer an upgrade to HTTP/2 with each request.
@@ -89,7 +89,7 @@ export function listenForWebSockets(
   server.on('connection', onAccepted)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
-  // Node's own refusal would keep the connection, which `onRequest` explains is unsafe after a declined upgrade.
+  // Node's own 417 would keep the connection, which is unsafe after a declined upgrade (see `onRequest`).
   server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end())
   server.once('error', onListenError)
   let cancelCheck = () => {}

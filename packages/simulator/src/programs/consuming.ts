@@ -14,7 +14,7 @@ const SUM = 'sum'
 const COUNT = 'count'
 /** The probabilities that an operator asks for a rebuild during a call, and that a program ends at a step of one. */
 const [REBUILD_SHARE, INTERRUPT_SHARE] = [0.4, 0.15]
-/** A handler writes extra keys only in this many batches, or a decree of many changes would take minutes to simulate. */
+/** A handler writes extra keys only in this many batches. Otherwise a large decree takes minutes to simulate. */
 const COPYING_BATCHES = 60
 const KEYS = { prefix: ORDERS }
 /**

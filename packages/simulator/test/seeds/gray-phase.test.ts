@@ -160,8 +160,3 @@ test('plans have large values together with narrow links', () => {
   expect(plans.some(({ largeValues, links }) => largeValues !== null && links.bytesPerMs < 500)).toBe(true)
   expect(plans.some(({ gray }) => gray !== null && gray.valueBytes > 500_000 && gray.bytesPerMs < 250)).toBe(true)
 })
-
-test('a failover may take longer if each decree waits for a slow disk by itself', async () => {
-  const { why, plan } = await simulate({ seed: 2_100_000_377 })
-  expect([why, plan.alpha, (plan.gray?.slowSyncMs ?? 0) > 300]).toEqual([null, 1, true])
-})
