@@ -3,6 +3,9 @@ import { ISLAND_NAMES, isName } from '@paxon/synod'
 import type { PrettyOptions } from 'pino-pretty'
 import { colouredNames } from './colours.js'
 
+/** Whether a line is worth parsing. A law may print much plain text, and each failed parse costs an exception. */
+export const mayBeObject = (line: string): boolean => line.trimEnd().endsWith('}')
+
 /**
  * Returns the pino-pretty options for human-readable logs: time, level, priest and message. The message is left
  * uncoloured, so that each priest's name can have its own colour. `pino-pretty.config.cjs` uses these options too.

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { escapeLineEnds, jsonLine } from '@paxon/law'
+import { mayBeObject } from './log-format.js'
 import { rolledPaths } from './log-writer.js'
 
 // Reads priests' logs for `parliament logs` and `up`, across rotated files.
@@ -91,8 +92,7 @@ export function parseLogLine(line: string): LogLine {
 
 function objectIn(text: string): { readonly time?: unknown } | null {
   try {
-    const json: unknown = JSON.parse(text)
-    return typeof json === 'object' && !Array.isArray(json) ? json : null
+    return mayBeObject(text) ? JSON.parse(text) : null
   } catch {
     return null
   }

@@ -3,7 +3,7 @@ import { type DestinationStream, type Logger, pino } from 'pino'
 import { value } from '../input/settings.js'
 import { oneOf } from '../input/value-parsers.js'
 import { statOf } from '../stat-of.js'
-import { isDetail, prettyOptions } from './log-format.js'
+import { isDetail, mayBeObject, prettyOptions } from './log-format.js'
 import { LogWriter, type Outlet, plainOutlet, RollingFile } from './log-writer.js'
 import { openOwnPipe } from './own-pipe.js'
 import { unblock, wantsColours } from './print-and-exit-codes.js'
@@ -125,7 +125,8 @@ async function formatInto(
  */
 export async function prettyLines(colorize: boolean, priests?: readonly string[]): Promise<(line: string) => string> {
   const { prettyFactory } = (await import('pino-pretty')).default
-  return prettyFactory({ ...prettyOptions(priests), colorize })
+  const pretty = prettyFactory({ ...prettyOptions(priests), colorize })
+  return (line) => (mayBeObject(line) ? pretty(line) : `${line}\n`)
 }
 
 /**

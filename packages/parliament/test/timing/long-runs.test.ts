@@ -209,9 +209,8 @@ describe('in a file', () => {
     ],
     [
       'a log',
-      // Without line ends, since a line that is no JSON costs as much as an exception.
       async (run) =>
-        keptLines([file(`${run.replaceAll('\n', '\r')}\n{"level":30,"msg":${text(run)}}\n`)])
+        keptLines([file(`${run}\n{"level":30,"msg":${text(run)}}\n`)])
           .map((line) => line.text)
           .map(await prettyLines(true)),
     ],
