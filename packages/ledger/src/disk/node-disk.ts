@@ -30,6 +30,7 @@ export class NodeDisk implements Disk {
 
   makeFolder(folder: string): void {
     if (process.platform === 'win32') throw notOnWindows()
+    if (Number.parseFloat(process.versions.node) < 26.1) throw nodeTooOld()
     const path = this.absolute(folder)
     const above = dirname(path)
     if (!isFolder(path)) {
@@ -308,6 +309,10 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
   }
   attempt(() => syncNames(dirname(path)))
 }
+
+/** An older Node has no `frsize`, so a priest would never notice that its disk is nearly full. */
+const nodeTooOld = () =>
+  new ParliamentError('USAGE', `priests need Node 26.1 or later, and this is ${process.versions.node}: upgrade Node`)
 
 const notOnWindows = () =>
   new ParliamentError(

@@ -351,7 +351,7 @@ test('the lock of an open ledger names its process, which is believed only while
 
 describe('on another system', () => {
   /** What a fresh copy of the package does there. */
-  function on(property: 'arch' | 'platform', value: string, use: (disk: NodeDisk) => void): void {
+  function on(property: 'arch' | 'platform' | 'versions', value: string | object, use: (disk: NodeDisk) => void): void {
     const before = process[property]
     jest.isolateModules(() => {
       Object.defineProperty(process, property, { value })
@@ -375,6 +375,17 @@ describe('on another system', () => {
     on('platform', 'darwin', ({ bootId }) => expect(bootId).toBe(id))
     expect(spy.mock.calls[0]?.slice(0, 2)).toEqual(['/usr/sbin/sysctl', ['-n', 'kern.bootsessionuuid']])
     spy.mockRestore()
+  })
+
+  test.each(['24.16.0', '26.0.0'])('on Node %s a priest is refused before anything is written', (node) => {
+    const refusal = expect.objectContaining({ code: 'USAGE', message: expect.stringContaining('26.1') })
+    on('versions', { node }, (disk) => expect(() => disk.makeFolder(`${root}/alpha`)).toThrow(refusal))
+    expect(fs.readdirSync(root)).toEqual([])
+  })
+
+  test.each(['26.1.0', '26.10.0', '27.0.0'])('on Node %s a priest gets its folder', (node) => {
+    on('versions', { node }, (disk) => disk.makeFolder(`${root}/alpha`))
+    expect(fs.readdirSync(root)).toEqual(['alpha'])
   })
 
   test('on Windows a priest is refused before anything is written', () => {
