@@ -84,6 +84,11 @@ export interface LoopOptions {
   readonly listener: LoopListener
   /** Sees the effects of each step before they are carried out, with the event and the time of the step. */
   readonly onEffects?: (effects: Effects, event: Event, now: number) => void
+  /**
+   * Returns a record that is due, but that no vote should wait for. The loop asks for it when the core writes anyway,
+   * and at a tick that finds the disk idle.
+   */
+  readonly lazyRecord?: (now: number) => LedgerRecord | null
   /** Null or left out: messages are not recorded. */
   readonly messagebook?: Messagebook | null
   /** An invariant does not hold, or the law threw: the priest must stop. */
@@ -99,6 +104,11 @@ export const TICK_MS = 25
 const AWAKE_TICK_MS = 2 * TICK_MS
 /** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
 const SLEEP_MS_MAX = 200
+/**
+ * A disk counts as idle once it has rested for as long as its last fsync took, but for this long at most, ms. The next
+ * vote often arrives a round trip after the last one is synced, and would wait for an fsync that began in between.
+ */
+const REST_MS_MAX = 250
 /** The most bytes in a page, which is one batch of decrees sent to a peer that is catching up. */
 const PAGE_BYTES = 1024 * 1024
 /**
@@ -135,6 +145,8 @@ export class PriestLoop {
    */
   private readonly positions: { readonly ledger: number; readonly core: number }[] = []
   private coreSynced = 0
+  /** When the disk will have rested after its last fsync, monotonic ms. */
+  private restedAt = Number.NEGATIVE_INFINITY
   private readonly applyQueue: ApplyQueue
   /** The notice that the priest has left, held back until the law has applied everything. */
   private leftNotice: Notice | null = null
@@ -194,6 +206,7 @@ export class PriestLoop {
   onSynced(position: number, batch: number, tookMs?: number): void {
     invariant(position >= this.synced, 'a record that is durable stays so')
     this.synced = position
+    this.restedAt = this.options.clock.now() + Math.min(tookMs ?? 0, REST_MS_MAX)
     let count = 0
     for (const { ledger, core } of this.positions) {
       if (ledger > position) break
@@ -306,6 +319,7 @@ export class PriestLoop {
     const { core, ledger, listener, me, messagebook } = this.options
     messagebook?.stepped(effects)
     if (effects.writes.length > 0) {
+      this.writeLazyRecord(now)
       this.position = ledger.append(effects.writes)
       this.positions.push({ ledger: this.position, core: core.position })
     }
@@ -320,6 +334,11 @@ export class PriestLoop {
     for (const notice of effects.notices) this.notify(notice)
     for (const { tag, atLeast } of effects.confirmed) listener.onConfirmed(tag, atLeast)
     for (const { to, after } of effects.pages) this.sendPage(to, after)
+  }
+
+  private writeLazyRecord(now: number): void {
+    const record = this.options.lazyRecord?.(now)
+    if (record) this.write([record])
   }
 
   /**
@@ -483,6 +502,7 @@ export class PriestLoop {
     for (const [to, after] of this.postponedPages) this.sendPage(to, after)
     if (this.heldQuestion !== null) this.send(this.heldQuestion.to, this.heldQuestion.message)
     listener.onTick(now, lateMs)
+    if (this.position <= this.synced && now >= this.restedAt) this.writeLazyRecord(now)
     this.sleep()
   }
 }

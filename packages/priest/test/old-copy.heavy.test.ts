@@ -2,6 +2,7 @@ import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
+import { FileLedger } from '../../ledger/src/file/file-ledger.js'
 import { Member } from '../src/member.js'
 import { PeerProgress } from '../src/peer-progress.js'
 
@@ -163,4 +164,62 @@ test('health notes a ledger with other decrees for as long as its folder exists,
   expect(health()).toMatchObject(noted)
   alpha.disk.wipe(`island/alpha/ledger/${folder}`)
   expect(health()).toMatchObject({ health: 'healthy', notes: [] })
+})
+
+describe('on a disk that takes 200 ms for a sync', () => {
+  const SYNC_MS = 200
+
+  /** The majority needs the slow follower, since the other one is down. */
+  async function slowFollower() {
+    const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+    await island.pass(1_500)
+    const { president, follower } = island
+    for (const name of island.names) if (name !== president.name && name !== follower.name) island.host(name).kill()
+    const citizen = citizenOf(island, [president.name])
+    await settled(island, citizen.put('order', 'new'))
+    await island.pass(1_500)
+    follower.syncMs = () => SYNC_MS
+    const write = async (count: number, pauseMs = 0) => {
+      const times = []
+      for (let n = 0; n < count; n++) {
+        const began = island.clock.now()
+        await settled(island, citizen.put('order', `${n}`))
+        times.push(island.clock.now() - began)
+        await island.pass(pauseMs)
+      }
+      return times
+    }
+    return { island, president, follower, citizen, write }
+  }
+
+  test.each([0, 40])(
+    "no write that follows another after %i ms waits for a record of the peers' progress",
+    async (ms) => {
+      const { citizen, write } = await slowFollower()
+      expect(Math.max(...(await write(12, ms)))).toBeLessThan(1.2 * SYNC_MS)
+      citizen.close()
+    },
+  )
+
+  test("the peers' progress is recorded with the votes, and by itself after the last", async () => {
+    const { island, president, follower, citizen, write } = await slowFollower()
+    const append = jest.spyOn(FileLedger.prototype, 'append')
+    const recorded = () =>
+      append.mock.calls
+        .filter((_, i) => append.mock.contexts[i].opened.me.name === follower.name)
+        .flatMap(([records]) => records.filter(({ type }) => type === 'PeerLedgers'))
+    await write(12)
+    expect(recorded().length).toBeGreaterThanOrEqual(5)
+    const { batch } = island.core(president.name)
+    await island.pass(1_000)
+    expect(
+      Math.max(
+        ...recorded()
+          .at(-1)
+          .peers.map((peer) => peer.batch),
+      ),
+    ).toBeGreaterThanOrEqual(batch)
+    append.mockRestore()
+    citizen.close()
+  })
 })
