@@ -54,6 +54,11 @@ export const ANSWERS = [
     test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'settles no write that has failed since it began'],
   },
   {
+    name: 'voiding-on-full-disks',
+    edit: ['packages/priest/src/requests/writes.ts', "'accounts' || voids(asked)", "'accounts'"],
+    test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'while the disks are too full for writes'],
+  },
+  {
     name: 'void-number-applied',
     edit: ['packages/law/src/executor/law-executor.ts', 'voidedIn(petition.body)', '[]'],
     test: ['packages/law/test/executor/voiding.test.ts', 'a void number is never applied'],

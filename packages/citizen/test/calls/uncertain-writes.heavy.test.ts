@@ -57,6 +57,29 @@ describe.each([9, 10])('at level %i', (holdLevel) => {
     }
   })
 
+  test('a read settles an uncertain write while the disks are too full for writes', async () => {
+    const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+    await island.pass(1_500)
+    const { follower } = island
+    const citizen = citizenOf(island, [follower.name, ...NAMES.filter((name) => name !== follower.name)])
+    const leaveFree = async (bytes: number) => {
+      for (const name of NAMES) island.host(name).disk.freeBytes = () => bytes
+      await island.pass(1_000)
+    }
+    await settled(island, citizen.put('order', 'open'))
+    follower.freeze()
+    const put = citizen.put('order', 'paid', { deadlineMs: 300 })
+    await expect(settled(island, put)).rejects.toMatchObject({ outcome: 'unknown' })
+    await leaveFree(1_000_000)
+    expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'open' })
+    await expect(settled(island, citizen.put('other', 'x'))).rejects.toMatchObject({ code: 'DISK_FULL' })
+    await leaveFree(2 ** 40)
+    follower.thaw()
+    await island.pass(3_000)
+    expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'open' })
+    citizen.close()
+  })
+
   test('a law of bytes sees no voiding, also while it is paused', async () => {
     const island = new Island(...NAMES)
     island.god()

@@ -175,7 +175,7 @@ describe.each([9, 10])('at level %i', (level) => {
     expect([lease.signal.aborted, citizen.inTouch]).toEqual([false, true])
   })
 
-  test('on full disks a read is answered, and the first read afterwards settles the write', async () => {
+  test('if a president of 0.14.0 has full disks, a read is answered, and the next one settles the write', async () => {
     const { world, citizen, deliver, failAlone, refuseVoidings, hasPassed } = setUp(level)
     await failAlone()
     const mend = refuseVoidings('DISK_FULL')
