@@ -1,8 +1,8 @@
 import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { FileLedger } from '../../../testing/internals.js'
 import { Island } from '../../../testing/priest/island.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
-import { FileLedger } from '../../ledger/src/file/file-ledger.js'
 import { Member } from '../src/member.js'
 import { PeerProgress } from '../src/peer-progress.js'
 
@@ -200,6 +200,22 @@ describe('on a disk that takes 200 ms for a sync', () => {
       citizen.close()
     },
   )
+
+  test('the last record does not wait as long as a sync that has hung', async () => {
+    const { island, follower, citizen } = await slowFollower()
+    const recordDue = jest.spyOn(PeerProgress.prototype, 'recordDue')
+    follower.syncMs = () => 5_000
+    citizen.put('order', 'paid').catch(() => {})
+    await island.pass(100)
+    citizen.close()
+    // Without a president, the follower has nothing else to write.
+    island.president.kill()
+    await island.pass(4_000)
+    recordDue.mockClear()
+    await island.pass(1_500)
+    expect(recordDue).toHaveBeenCalled()
+    recordDue.mockRestore()
+  })
 
   test("the peers' progress is recorded with the votes, and by itself after the last", async () => {
     const { island, president, follower, citizen, write } = await slowFollower()

@@ -295,7 +295,7 @@ test('a needed disk whose stalls fall between the heartbeats causes no election'
   changeMessages((message) => (message.type === 'BeatAnswer' ? { ...message, stalled: false } : message))
   one.syncMs = () => 400
   let longestMs = 0
-  for (let pauseMs = 0; pauseMs < 200; pauseMs += 20) {
+  for (let pauseMs = 0; pauseMs < 600; pauseMs += 20) {
     longestMs = Math.max(longestMs, await write())
     await island.pass(pauseMs)
   }
