@@ -54,9 +54,13 @@ export const ANSWERS = [
     test: ['packages/citizen/test/calls/uncertain-writes.test.ts', 'settles no write that has failed since it began'],
   },
   {
-    name: 'voiding-on-full-disks',
-    edit: ['packages/priest/src/requests/writes.ts', "'accounts' || voids(asked)", "'accounts'"],
-    test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'while the disks are too full for writes'],
+    name: 'read-after-refused-voiding',
+    edit: [
+      'packages/citizen/src/calls/sending-and-retries.ts',
+      'this.#queue.isHeld(call))) this.#failFinally(call, why)',
+      'this.#queue.isHeld(call))) call.follows = null',
+    ],
+    test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'no read is contradicted'],
   },
   {
     name: 'void-number-applied',

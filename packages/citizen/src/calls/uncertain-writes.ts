@@ -13,7 +13,7 @@ export interface Doubt {
 export interface Voiding {
   readonly doubt: Doubt
   readonly seq: number
-  /** Lists the uncertain numbers above `seq`. */
+  /** Lists uncertain numbers, among them all above `seq`. */
   readonly body: Uint8Array
 }
 
@@ -64,9 +64,13 @@ export class UncertainWrites {
     if (this.#planned !== null && this.#planned.doubt.count <= count) this.#planned = null
   }
 
-  /** Returns a petition that voids just the uncertain numbers. It needs `VOIDING_LEVEL`. */
+  /**
+   * Returns a petition that voids just the uncertain numbers. It needs `VOIDING_LEVEL`. It lists a number even if
+   * `acked` covers them all, since a president with full disks would otherwise refuse it as a farewell.
+   */
   voidingByNumber(doubt: Doubt): Voiding {
-    return { doubt, seq: this.#session.acked, body: voidingBody(this.#unacked()) }
+    const seqs = this.#unacked()
+    return { doubt, seq: this.#session.acked, body: voidingBody(seqs.length > 0 ? seqs : [doubt.seq]) }
   }
 
   /**

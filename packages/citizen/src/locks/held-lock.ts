@@ -25,10 +25,11 @@ export interface HeldLock {
    */
   readonly signal: AbortSignal
   /**
-   * Releases the lock. Never rejects. If the parliament does not answer within `deadlineMs` (10 s at most), the library
-   * retries in the background until the citizen is closed. At worst the lock becomes free after `ttlMs`.
+   * Releases the lock. Never rejects. If the parliament does not answer within `deadlineMs` (10 s at most), or has full
+   * disks, the library retries in the background until the citizen is closed. At worst the lock becomes free after
+   * `ttlMs`.
    *
-   * @returns whether the lock was held without interruption until now. If the parliament did not answer, true means
+   * @returns whether the lock was held without interruption until now. If the release has not passed yet, true means
    * only that the lease had not expired; somebody may still have freed or stolen the lock. False if the release is
    * refused because this client's rights were revoked.
    */

@@ -57,27 +57,51 @@ describe.each([9, 10])('at level %i', (holdLevel) => {
     }
   })
 
-  test('a read settles an uncertain write while the disks are too full for writes', async () => {
+  test.each([
+    { freeMiB: 16, hasOlderWrite: false },
+    { freeMiB: 16, hasOlderWrite: true },
+    { freeMiB: 15, hasOlderWrite: false },
+  ])('no read is contradicted by a write that outlasts full disks: %j', async ({ freeMiB, hasOlderWrite }) => {
     const island = await Island.foundedWith({ holdLevel }, ...NAMES)
     await island.pass(1_500)
     const { follower } = island
     const citizen = citizenOf(island, [follower.name, ...NAMES.filter((name) => name !== follower.name)])
-    const leaveFree = async (bytes: number) => {
-      for (const name of NAMES) island.host(name).disk.freeBytes = () => bytes
+    const leaveFree = async (mebibytes: number) => {
+      for (const name of NAMES) island.host(name).disk.freeBytes = () => mebibytes * 2 ** 20
       await island.pass(1_000)
     }
     await settled(island, citizen.put('order', 'open'))
     follower.freeze()
+    if (hasOlderWrite) citizen.put('large', 'x'.repeat(60_000), { deadlineMs: 60_000 }).catch(ignore)
     const put = citizen.put('order', 'paid', { deadlineMs: 300 })
     await expect(settled(island, put)).rejects.toMatchObject({ outcome: 'unknown' })
+    await leaveFree(freeMiB)
+    const read = settled(island, citizen.get('order'))
+    if (holdLevel === 10 && freeMiB >= 16) {
+      expect(await read).toMatchObject({ value: 'open' })
+      await expect(settled(island, citizen.put('other', 'x'))).rejects.toMatchObject({ code: 'DISK_FULL' })
+    } else {
+      await expect(read).rejects.toMatchObject({ code: 'DISK_FULL', outcome: 'none' })
+      expect(await settled(island, citizen.get('order', { level: 'local' }))).toMatchObject({ value: 'open' })
+    }
     await leaveFree(1_000_000)
-    expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'open' })
-    await expect(settled(island, citizen.put('other', 'x'))).rejects.toMatchObject({ code: 'DISK_FULL' })
-    await leaveFree(2 ** 40)
     follower.thaw()
     await island.pass(3_000)
-    expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'open' })
+    const { value } = await settled(island, citizen.get('order'))
+    expect(value).toBe(await read.then(({ value }) => value).catch(() => 'paid'))
     citizen.close()
+  })
+
+  test('the farewell of a client takes nothing from the reserve of full disks', async () => {
+    const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+    const citizen = citizenOf(island, NAMES)
+    const { decree } = await settled(island, citizen.put('order', 'open'))
+    for (const name of NAMES) island.host(name).disk.freeBytes = () => 32 * 2 ** 20
+    await island.pass(1_000)
+    await settled(island, citizen[Symbol.asyncDispose]())
+    const reader = citizenOf(island, NAMES)
+    expect(await settled(island, reader.get('order'))).toMatchObject({ decree })
+    reader.close()
   })
 
   test('a law of bytes sees no voiding, also while it is paused', async () => {

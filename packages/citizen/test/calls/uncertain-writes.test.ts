@@ -175,11 +175,11 @@ describe.each([9, 10])('at level %i', (level) => {
     expect([lease.signal.aborted, citizen.inTouch]).toEqual([false, true])
   })
 
-  test('if a president of 0.14.0 has full disks, a read is answered, and the next one settles the write', async () => {
+  test('a read fails if full disks refuse its voiding, and the first read afterwards settles the write', async () => {
     const { world, citizen, deliver, failAlone, refuseVoidings, hasPassed } = setUp(level)
     await failAlone()
     const mend = refuseVoidings('DISK_FULL')
-    await world.until(citizen.get('order'), 10)
+    await expect(world.until(citizen.get('order'), 10)).rejects.toMatchObject({ code: 'DISK_FULL', outcome: 'none' })
     mend()
     await world.until(citizen.get('order'))
     deliver('uncertain')

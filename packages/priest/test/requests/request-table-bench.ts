@@ -135,6 +135,7 @@ export class Bench {
       },
       limits: { ...REQUEST_LIMITS, ...limits },
       isSyncing: () => this.isSyncing,
+      freeBytes: () => Number.POSITIVE_INFINITY,
       loop: {
         isLawBehind: false,
         post: () => {},
