@@ -18,6 +18,7 @@ import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
+import { vital } from './deadline.js'
 import { closedError } from './errors.js'
 import { RELAYED } from './internal-options.js'
 import { KeyQueues } from './keys/key-queues.js'
@@ -78,7 +79,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const search = { network, clock, times, chance, first, learn, followRestore, isRelay, book, lastSeen, introduce }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
-  const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry))
+  const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry, vital()))
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)

@@ -272,10 +272,7 @@ export class OpenWatches {
 }
 
 /** Returns the latest decree number, by a linearizable read. */
-export const latestDecree = (
-  inquiry: LawCalls['inquiry'],
-  options: Parameters<typeof inquiry>[1] = { failFast: false },
-): Promise<number> =>
+export const latestDecree = (inquiry: LawCalls['inquiry'], options: Parameters<typeof inquiry>[1]): Promise<number> =>
   inquiry(
     () => EMPTY_QUESTION,
     options,

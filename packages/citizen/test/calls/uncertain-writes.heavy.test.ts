@@ -92,6 +92,30 @@ describe.each([9, 10])('at level %i', (holdLevel) => {
     citizen.close()
   })
 
+  test('a watch that is behind the history gets the state, although full disks refuse a voiding', async () => {
+    const island = await Island.foundedWith({ holdLevel, history: 0, snapshotIntervals: { decrees: 10 } }, ...NAMES)
+    const citizen = citizenOf(island, NAMES)
+    const { decree } = await settled(island, citizen.put('order', 'open'))
+    for (let i = 0; i < 60; i++) await settled(island, citizen.put('order', `${i}`.padEnd(20_000)))
+    await abortInFlight(island, (options) => citizen.put('order', 'paid', options))
+    for (const name of NAMES) island.host(name).disk.freeBytes = () => 2 ** 20
+    await island.pass(2_000)
+    const { value } = await settled(island, citizen.watch({ key: 'order' }, { after: decree }).next())
+    expect(value).toMatchObject({ kind: 'state' })
+    citizen.close()
+  })
+
+  test('a voiding that only a read has needed leaves the next write alone', async () => {
+    const island = await Island.foundedWith({ holdLevel }, ...NAMES)
+    const citizen = citizenOf(island, NAMES)
+    await settled(island, citizen.put('order', 'open'))
+    await abortInFlight(island, (options) => citizen.put('order', 'paid', options))
+    await settled(island, citizen.get('order'))
+    await settled(island, citizen.put('order', 'shipped'))
+    expect(await settled(island, citizen.get('order'))).toMatchObject({ value: 'shipped' })
+    citizen.close()
+  })
+
   test('the farewell of a client takes nothing from the reserve of full disks', async () => {
     const island = await Island.foundedWith({ holdLevel }, ...NAMES)
     const citizen = citizenOf(island, NAMES)
