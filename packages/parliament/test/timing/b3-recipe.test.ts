@@ -1,13 +1,14 @@
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { votersIn } from '../../../../testing/processes/ballots.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from '../processes/terminal.js'
 
 jest.setTimeout(120_000)
 
 const ROOT = join(__dirname, '../../../..')
 const terminal = Terminal.forEachTest()
 
+// Alpha must keep the presidency until the freeze, and get carl's write within one election time after it.
 test('in the recipe for B3 under `up`, only a minority has voted in the old ballot, and the write passes', async () => {
   const page = readFileSync(join(ROOT, 'docs/operations/CONTAINERS.md'), 'utf8')
   const [, recipe = ''] = /### The same without Docker.*?```bash\n(.*?)```/s.exec(page) ?? []
@@ -18,6 +19,7 @@ test('in the recipe for B3 under `up`, only a minority has voted in the old ball
 
   const { code, stdout } = await terminal.start([], { shell: 'exec bash -e recipe' }).ended
   expect(code).toBe(0)
+  expect(stdout).toMatch(/voted for in \d+:alpha, not known to have passed/)
   expect(votersIn(stdout)).toEqual([
     ['alpha', 'beta'],
     ['beta', 'gamma', 'delta'],
