@@ -36,8 +36,13 @@ export async function testFirstStart() {
 export async function testStory() {
   console.log('\nThe logs tell the story')
   const start = { from: 0, limit: Number.POSITIVE_INFINITY }
+  // As on a slow machine, the founding comes later than the clients' deadline.
+  await compose(...WITH_CITIZENS, 'up', '--wait', ...CITIZENS)
+  await assert.rejects(compose('exec', '-T', 'alpha', 'parliament', 'get', 'colour', '--deadline', '4s'))
   await compose(...WITH_CITIZENS, 'up', '--wait')
   await eachLogs(CITIZENS, start, { event: 'written' })
+  const early = (await linesOf(CITIZENS, start)).find(({ code }) => code === 'UNFOUNDED')
+  if (early !== undefined) throw new Error(`A client has not waited for the founding: ${JSON.stringify(early)}`)
   await oneLogs(CITIZENS, start, { event: 'lock taken' })
   await oneLogs(['god'], start, { event: 'works' })
   const errors = (await linesOf([...PRIESTS, ...CITIZENS, 'god'], start)).filter(({ level }) => level >= 50)
