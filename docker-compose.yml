@@ -178,8 +178,13 @@ services:
     <<: *client
     profiles: [citizens]
     # The priests are healthy before the founding. A read waits for that, so that the first writes do not time out.
-    entrypoint: &after-founding
-      ["sh", "-c", 'parliament get colour --deadline 30s >/dev/null 2>&1; exec parliament "$$@"', "client"]
+    entrypoint:
+      &after-founding [
+        "sh",
+        "-c",
+        'parliament get colour --deadline 30s >/dev/null 2>&1; exec parliament "$$@"',
+        "client",
+      ]
     command: ["citizen", "--name", "ada", "--deadline", "2s"]
     depends_on: &all-priests
       alpha: { condition: service_healthy }
