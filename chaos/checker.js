@@ -1,5 +1,5 @@
-import { keyIsLinearizable } from '../packages/simulator/dist/checkers/linearizability.js'
-import { callText } from '../packages/simulator/dist/world/history.js'
+import { keyIsLinearizable } from '../packages/simulator/src/checkers/linearizability.ts'
+import { callText } from '../packages/simulator/src/world/history.ts'
 import { isInquiry, replyOf } from './history.js'
 
 /**

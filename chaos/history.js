@@ -4,9 +4,9 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
  * A call has the fields that the simulator's checkers expect, and its times. `began` and `ended.at` are line numbers of
  * the history's file and say what happened first; `beganMs` and `ended.ms` are times of one monotonic clock.
  *
- * @typedef {import('../packages/simulator/dist/world/history.js').Wish | { kind: 'get', key: string, level: 'final' }}
+ * @typedef {import('../packages/simulator/src/world/history.ts').Wish | { kind: 'get', key: string, level: 'final' }}
  *   Wish `final`: read from the state of one priest after the load has ended
- * @typedef {import('../packages/simulator/dist/world/history.js').Reply} Reply
+ * @typedef {import('../packages/simulator/src/world/history.ts').Reply} Reply
  * @typedef {{ kind: 'answered', reply: Reply } | { kind: 'none' | 'unknown', error: { code: string, message: string }
  *   }} How
  * @typedef {{ wish: Wish, by: string, began: number, beganMs: number, seen: number, ended: { at: number, ms: number,

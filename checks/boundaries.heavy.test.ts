@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { repositoryFiles } from '../testing/repository-files.js'
-import { foreignImports, type Package, type Repository, readRepository, violations } from './boundaries.js'
-import { sourceFacts } from './source-facts.js'
+import { foreignImports, type Package, type Repository, readRepository, violations } from './boundaries.ts'
+import { sourceFacts } from './source-facts.ts'
 
 const root = join(__dirname, '..')
 const repository = readRepository(root)

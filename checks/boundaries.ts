@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
-import { type SourceFacts, sourceFacts } from './source-facts.js'
+import { type SourceFacts, sourceFacts } from './source-facts.ts'
 
 /**
  * Checks that each package imports only from packages on lower floors, that no files import each other in a circle, and

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import config from '../jest.config.js'
+import config from '../jest.config.ts'
 import { repositoryFiles } from '../testing/repository-files.js'
 
 const ROOT = join(__dirname, '..')

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { backup } from '../packages/parliament/src/commands/backup.js'
-import { serve } from '../packages/parliament/src/commands/serve.js'
-import { readPlainly, resolveSettings, type Settings } from '../packages/parliament/src/input/settings.js'
-import { EXIT_INVARIANT, EXIT_LEDGER } from '../packages/priest/src/stopping.js'
+import { backup } from '../packages/parliament/src/commands/backup.ts'
+import { serve } from '../packages/parliament/src/commands/serve.ts'
+import { readPlainly, resolveSettings, type Settings } from '../packages/parliament/src/input/settings.ts'
+import { EXIT_INVARIANT, EXIT_LEDGER } from '../packages/priest/src/stopping.ts'
 
 const root = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')

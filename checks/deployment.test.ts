@@ -2,8 +2,8 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { RollStatus } from '@paxon/citizen'
 import type { Process } from '../testing/processes/process.js'
-import { canMakeHosts, Hosts } from './packed/hosts.js'
-import { Sandbox } from './packed/sandbox.js'
+import { canMakeHosts, Hosts } from './packed/hosts.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** Runs the shell blocks of DEPLOYMENT, and that of SECURITY on TLS, with the package in a tarball. */
 const [A, B, C, D] = ['a.example.org', 'b.example.org', 'c.example.org', 'd.example.org']

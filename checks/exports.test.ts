@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as citizen from '@paxon/citizen'
-import * as paxon from '../packages/parliament/src/library.js'
+import * as paxon from '../packages/parliament/src/library.ts'
 
 /** The names that the package `paxon` exports. Programs may use each of them, so none is ever removed. */
 

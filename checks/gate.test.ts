@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CHOSEN } from '../jest.config.js'
+import { CHOSEN } from '../jest.config.ts'
 
 /** A test that leaves the gate fails nothing by that, so these would go unnoticed. ci.long.test.ts runs the script. */
 

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../testing/eventually.js'
 import { freePort } from '../testing/processes/machine.js'
-import { type Parliament, startParliament } from './packed/parliament.js'
-import { Sandbox } from './packed/sandbox.js'
+import { type Parliament, startParliament } from './packed/parliament.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /**
  * Makes the projects of SERVICE and TESTING, and that of docs/reference/PLATFORMS.md for Next.js, from the blocks of

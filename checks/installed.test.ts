@@ -2,9 +2,9 @@ import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { BROWSER, Site } from '../testing/browser.js'
 import { freePort } from '../testing/processes/machine.js'
-import { type Parliament, startParliament } from './packed/parliament.js'
-import { followReadme } from './packed/readme.js'
-import { Sandbox } from './packed/sandbox.js'
+import { type Parliament, startParliament } from './packed/parliament.ts'
+import { followReadme } from './packed/readme.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /**
  * Installs the package `paxon` from a git URL and from a tarball, as docs/programs/INSTALL.md says, and uses it in

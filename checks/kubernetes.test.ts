@@ -5,7 +5,7 @@ import { eventually } from '../testing/eventually.js'
 import { Cluster } from '../testing/processes/cluster.js'
 import { Process } from '../testing/processes/process.js'
 import { programOf } from '../testing/processes/releases.js'
-import { ControlPlane, canRunKubernetes } from './packed/control-plane.js'
+import { ControlPlane, canRunKubernetes } from './packed/control-plane.ts'
 
 /** Runs the manifest and the manual's lines with kubectl, under the policy `restricted`. The priests run beside it. */
 

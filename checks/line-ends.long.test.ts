@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryFolder } from '../testing/folder.js'
+import { temporaryFolder } from '../testing/folder.ts'
 import { repositoryFiles } from '../testing/repository-files.js'
 
 const ROOT = join(__dirname, '..')

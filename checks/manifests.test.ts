@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { priest } from '../packages/parliament/src/commands/priest.js'
-import { resolveSettings } from '../packages/parliament/src/input/settings.js'
+import { priest } from '../packages/parliament/src/commands/priest.ts'
+import { resolveSettings } from '../packages/parliament/src/input/settings.ts'
 
 const root = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Cluster } from '../testing/processes/cluster.js'
-import { Sandbox } from './packed/sandbox.js'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** Runs `serve` with TLS on the newest release of Node 26. The npm registry has it before conda-forge. */
 const MAJOR = 26

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { isOnPath } from '../testing/processes/machine.js'
-import { type Parliament, startParliament } from './packed/parliament.js'
-import { Sandbox } from './packed/sandbox.js'
+import { type Parliament, startParliament } from './packed/parliament.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** Uses the installed package on the oldest version of Node that package.json allows, and on the oldest Bun. */
 const VERSIONS = ['26.1']

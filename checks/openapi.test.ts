@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ROUTES } from '../packages/http/src/routes.js'
-import { HttpIsland, SECRET } from '../testing/http/http-island.js'
-import { Sandbox } from './packed/sandbox.js'
+import { ROUTES } from '../packages/http/src/routes.ts'
+import { HttpIsland, SECRET } from '../testing/http/http-island.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** The generator needs the API of TypeScript 5, so it is installed outside of the clone, as a user would have it. */
 const TOOLS = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3']

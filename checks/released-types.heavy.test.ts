@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { LAST, programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
-import { writePrograms } from './released-types.js'
+import { writePrograms } from './released-types.ts'
 
 /** Programs that compiled against the types of the last release compile against those of this build. */
 

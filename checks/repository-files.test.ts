@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { temporaryFolder } from '../testing/folder.js'
+import { temporaryFolder } from '../testing/folder.ts'
 import { repositoryFiles } from '../testing/repository-files.js'
 
 const KEPT = ['.ci/run', 'a b/grün.md', 'packages/god/src/island/island.ts', 'scripts/dist', 'tour.env']

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryFolder } from '../testing/folder.js'
+import { temporaryFolder } from '../testing/folder.ts'
 
 /**
  * The checks by which deploy/kubernetes/restore.sh keeps data from being lost, with stand-ins for `kubectl` and

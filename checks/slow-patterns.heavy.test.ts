@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Expression, parseSync, type VariableDeclarator } from '@swc/core'
 import { analyse, type Literal } from 'scslre'
-import { endsInTime } from '../testing/cost.js'
+import { endsInTime } from '../testing/cost.ts'
 
 // A regular expression whose time grows faster than its text lets one caller hold up a whole process.
 

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { build, stop } from 'esbuild'
 import { LAST, programOf } from '../testing/processes/releases.js'
-import { Sandbox } from './packed/sandbox.js'
-import { VirtualMachine } from './packed/virtual-machine.js'
+import { Sandbox } from './packed/sandbox.ts'
+import { VirtualMachine } from './packed/virtual-machine.ts'
 
 /**
  * Runs deploy/systemd under a real systemd, by the lines at the top of the unit and in the manual. The tests build on

@@ -1,5 +1,5 @@
-import { followReadme } from './packed/readme.js'
-import { Sandbox } from './packed/sandbox.js'
+import { followReadme } from './packed/readme.ts'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** The shortest test of the package as users get it. installed.test.ts has the git URL and the kinds of projects. */
 

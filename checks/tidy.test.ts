@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { repositoryFiles } from '../testing/repository-files.js'
-import { brokenLinks, rules } from './tidy.js'
+import { brokenLinks, rules } from './tidy.ts'
 
 const root = join(__dirname, '..')
 

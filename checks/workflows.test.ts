@@ -4,7 +4,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { Sandbox } from './packed/sandbox.js'
+import { Sandbox } from './packed/sandbox.ts'
 
 /** The workflows run only on GitHub. So they are linted here, and the lines of a release are run without publishing. */
 const ROOT = join(__dirname, '..')

@@ -23,7 +23,7 @@ const OFFERED = [
   'Refused',
 ]
 /** Its other functions, classes and constants get one line each. */
-const EXPORTED = Object.keys(await import('../packages/parliament/dist/library.js'))
+const EXPORTED = Object.keys(await import('../packages/parliament/src/library.ts'))
 /** Types that a program only hands on, or that another page explains. The page does not follow them. */
 const OPAQUE = new Set([
   ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost', 'Pages'],

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { COMMON_FLAGS } from '../packages/parliament/dist/command-line.js'
-import { COMMANDS } from '../packages/parliament/dist/command-list.js'
+import { COMMON_FLAGS } from '../packages/parliament/src/command-line.ts'
+import { COMMANDS } from '../packages/parliament/src/command-list.ts'
 import { libraryPage } from './library-page.js'
 
 // Writes docs/reference/LIBRARY.md, and the blocks of help in COMMANDS.md, from the declarations in the built packages,

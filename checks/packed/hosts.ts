@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Process } from '../../testing/processes/process.js'
-import type { Sandbox } from './sandbox.js'
+import type { Sandbox } from './sandbox.ts'
 
 const UNSHARE = ['--user', '--map-root-user', '--net', '--mount', '--propagation', 'private']
 /** `ip` keeps the names of its namespaces in /run, so it gets a /run of its own. */

@@ -1,6 +1,6 @@
 import { Cluster } from '../../testing/processes/cluster.js'
 import { haveEnded } from '../../testing/processes/machine.js'
-import type { Sandbox } from './sandbox.js'
+import type { Sandbox } from './sandbox.ts'
 
 /** Browsers may connect from pages of this origin. */
 const ORIGIN = 'https://app.example'

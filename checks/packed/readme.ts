@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../testing/processes/machine.js'
 import { Process } from '../../testing/processes/process.js'
-import { type Parliament, startParliament } from './parliament.js'
-import type { Sandbox } from './sandbox.js'
+import { type Parliament, startParliament } from './parliament.ts'
+import type { Sandbox } from './sandbox.ts'
 
 const read = (path: string) => readFileSync(join(__dirname, '../..', path), 'utf8')
 const README = read('README.md')

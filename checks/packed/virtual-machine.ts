@@ -1,7 +1,7 @@
 import { copyFileSync, cpSync, readFileSync, symlinkSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { Process } from '../../testing/processes/process.js'
-import type { Sandbox } from './sandbox.js'
+import type { Sandbox } from './sandbox.ts'
 
 /** The longest time for the boot or for one script. It is only reached if that hangs. */
 const DEADLINE_MS = 400_000

@@ -1,7 +1,7 @@
 import { encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { type Disk, type Ledger, openLedger, SimulatedDisk } from '@paxon/ledger'
 import { type Ballot, birthOf, type Founding, type LedgerRecord, type Name, nameOf, OLIVE_DAY } from '@paxon/synod'
-import { type AuditOptions, audit } from '../../packages/archive/src/index.js'
+import { type AuditOptions, audit } from '../../packages/archive/src/index.ts'
 
 export const FIVE = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'].map(nameOf)
 export const NAMES = FIVE.slice(0, 3)

@@ -1,7 +1,7 @@
 import type { CitizenOptions } from '@paxon/citizen'
-import { Island } from '../priest/island.js'
-import { citizenOf, settled } from './citizen.js'
-import { run } from './manual.js'
+import { Island } from '../priest/island.ts'
+import { citizenOf, settled } from './citizen.ts'
+import { run } from './manual.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 export const SHORT_HISTORY = { snapshotIntervals: { decrees: 100 }, pageBytes: 65_536, history: 1 }

@@ -1,7 +1,7 @@
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Island } from '../priest/island.js'
+import type { Island } from '../priest/island.ts'
 
 /** The citizens' library, with real priests of an island in memory. */
 

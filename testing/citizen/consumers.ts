@@ -1,6 +1,6 @@
 import type { ConsumeOptions, KeyChange, Tx } from '@paxon/citizen'
-import type { HostOptions } from '../priest/host.js'
-import { twoPrograms } from './two-programs.js'
+import type { HostOptions } from '../priest/host.ts'
+import { twoPrograms } from './two-programs.ts'
 
 export type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
 export const orders = (length: number) => Array.from({ length }, (_, i) => [`o/${i}`, 'paid'] as const)

@@ -1,10 +1,10 @@
 import { restore } from '@paxon/god'
 import { type DefinedLaw, defineLaw } from '@paxon/law'
 import { judgeHealth } from '@paxon/wire'
-import { Bank } from '../law/bank.js'
-import type { HostOptions } from '../priest/host.js'
-import { Island } from '../priest/island.js'
-import { citizenOf, settled } from './citizen.js'
+import { Bank } from '../law/bank.ts'
+import type { HostOptions } from '../priest/host.ts'
+import { Island } from '../priest/island.ts'
+import { citizenOf, settled } from './citizen.ts'
 
 export const NAMES = ['alpha', 'beta', 'gamma']
 export const Gift = defineLaw({ ...Bank, commands: { ...Bank.commands, gift: Bank.commands.deposit } })

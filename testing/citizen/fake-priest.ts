@@ -13,8 +13,8 @@ import {
   type Outcome,
 } from '@paxon/wire'
 import type { z } from 'zod'
-import { legislator } from '../wire/status.js'
-import { World } from './world.js'
+import { legislator } from '../wire/status.ts'
+import { World } from './world.ts'
 
 type Name = z.infer<typeof nameSchema>
 

@@ -1,7 +1,7 @@
 import type { Watched } from '@paxon/citizen'
-import type { HostOptions } from '../priest/host.js'
-import { Island } from '../priest/island.js'
-import { citizenOf, failure, settled } from './citizen.js'
+import type { HostOptions } from '../priest/host.ts'
+import { Island } from '../priest/island.ts'
+import { citizenOf, failure, settled } from './citizen.ts'
 
 export const SHORT = { history: 0, snapshotIntervals: { decrees: 20 } }
 

@@ -1,11 +1,11 @@
 import type { Citizen, CitizenOptions } from '@paxon/citizen'
 import { AuthenticatedNetwork, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import type { RightsEntry } from '@paxon/priest'
-import type { HostOptions } from '../priest/host.js'
-import { PORT } from '../priest/host.js'
-import { Island } from '../priest/island.js'
-import { TestCitizen } from '../priest/test-citizen.js'
-import { citizenOf } from './citizen.js'
+import type { HostOptions } from '../priest/host.ts'
+import { PORT } from '../priest/host.ts'
+import { Island } from '../priest/island.ts'
+import { TestCitizen } from '../priest/test-citizen.ts'
+import { citizenOf } from './citizen.ts'
 
 /** The secret of an entry, or with `shared` that of the parliament. */
 export const secretOf = (name: string): string => `open sesame for ${name}`

@@ -1,8 +1,8 @@
 import type { CitizenOptions } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import type { HostOptions } from '../priest/host.js'
-import { Island } from '../priest/island.js'
-import { citizenOf, settled } from './citizen.js'
+import type { HostOptions } from '../priest/host.ts'
+import { Island } from '../priest/island.ts'
+import { citizenOf, settled } from './citizen.ts'
 
 /** One priest in memory, and two programs on hosts of their own. */
 export async function twoPrograms(options: Partial<CitizenOptions> = {}, ofPriest: HostOptions = {}) {

@@ -1,5 +1,5 @@
 import { ManualClock, MemoryHub, MemoryNetwork } from '@paxon/messenger'
-import { Citizen, type CitizenOptions } from '../../packages/citizen/src/index.js'
+import { Citizen, type CitizenOptions } from '../../packages/citizen/src/index.ts'
 
 /**
  * A network in memory, and a clock that moves from timer to timer. All that follows from one timer runs before the next

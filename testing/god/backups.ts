@@ -11,8 +11,8 @@ import {
 } from '@paxon/law'
 import { type BackupHead, backupStart, type Disk, readLedger, readSnapshot } from '@paxon/ledger'
 import { type Name, nameOf } from '@paxon/synod'
-import { temporaryFolder } from '../folder.js'
-import { memoryInUse } from '../memory.js'
+import { temporaryFolder } from '../folder.ts'
+import { memoryInUse } from '../memory.ts'
 
 /** What the tests of this folder share. */
 

@@ -7,7 +7,7 @@ import {
   LawExecutor,
   putBody,
   readGetAnswer,
-} from '../../packages/law/src/index.js'
+} from '../../packages/law/src/index.ts'
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)

@@ -8,7 +8,7 @@ import type {
   Listener,
   ListenOptions,
   Network,
-} from '../../packages/messenger/src/index.js'
+} from '../../packages/messenger/src/index.ts'
 
 export const LIMIT_BYTES = 4 * 1024 * 1024
 

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net'
-import { inTime } from './port.js'
+import { inTime } from './port.ts'
 
 /** A TCP client that says whatever it likes. */
 export class RawClient {

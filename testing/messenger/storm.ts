@@ -1,5 +1,5 @@
-import type { DoorName, Network } from '../../packages/messenger/src/index.js'
-import type { HostileFrames } from '../wire/hostile-frames.js'
+import type { DoorName, Network } from '../../packages/messenger/src/index.ts'
+import type { HostileFrames } from '../wire/hostile-frames.ts'
 
 /** So many frames show whether memory grows. Whatever is only allocated once has been after WARM_UP frames. */
 export const FRAMES = 50_000

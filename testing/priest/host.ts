@@ -2,8 +2,8 @@ import { SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
-import { type Log, MemoryNote, Priest, type PriestOptions } from '../../packages/priest/src/index.js'
-import type { Surroundings } from './surroundings.js'
+import { type Log, MemoryNote, Priest, type PriestOptions } from '../../packages/priest/src/index.ts'
+import type { Surroundings } from './surroundings.ts'
 
 /** The port of every priest. */
 export const PORT = 4701

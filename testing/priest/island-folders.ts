@@ -1,6 +1,6 @@
 import { SimulatedDisk } from '@paxon/ledger'
-import type { HostOptions } from './host.js'
-import type { Island } from './island.js'
+import type { HostOptions } from './host.ts'
+import type { Island } from './island.ts'
 
 /** Copies the folders of priests from their hosts onto one disk, as `/island/NAME`. */
 export class Folders {

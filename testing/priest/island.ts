@@ -1,8 +1,8 @@
 import { ManualClock, MemoryHub } from '@paxon/messenger'
 import { type Name, nameOf } from '@paxon/synod'
-import { drawer, Host, type HostOptions } from './host.js'
-import { TestCitizen } from './test-citizen.js'
-import { TestGod } from './test-god.js'
+import { drawer, Host, type HostOptions } from './host.ts'
+import { TestCitizen } from './test-citizen.ts'
+import { TestGod } from './test-god.ts'
 
 /** A network in memory with hosts for priests, gods and citizens. Time passes only in `pass` and `until`. */
 export class Island {

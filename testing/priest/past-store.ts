@@ -1,6 +1,6 @@
 import { relative } from 'node:path'
 import { PastStore } from '@paxon/archive'
-import type { Host } from './host.js'
+import type { Host } from './host.ts'
 
 /** What `history` and `export` read from the folder of a host. Its simulated disk knows only relative paths. */
 export function storeOf({ disk, name }: Host, beforeAccess: (path: string) => void = () => {}): PastStore {

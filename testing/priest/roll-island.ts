@@ -1,9 +1,9 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { type Event, LegislatorCore, type Message } from '@paxon/synod'
-import type { Host, HostOptions } from './host.js'
-import { Island } from './island.js'
-import { TestGod } from './test-god.js'
+import type { Host, HostOptions } from './host.ts'
+import { Island } from './island.ts'
+import { TestGod } from './test-god.ts'
 
 const ALPHA = 16
 

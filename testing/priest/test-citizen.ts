@@ -1,7 +1,7 @@
 import { type CloseReason, type Connection, MemoryNetwork, type Network } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, decodeReplies, encodeRequests } from '@paxon/wire'
-import { PORT } from './host.js'
-import type { Surroundings } from './surroundings.js'
+import { PORT } from './host.ts'
+import type { Surroundings } from './surroundings.ts'
 
 /** A citizen connected to one priest, which sends requests and records the replies. */
 export class TestCitizen {

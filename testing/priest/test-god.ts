@@ -2,7 +2,7 @@ import { LATEST_LEVEL } from '@paxon/law'
 import { AuthenticatedNetwork, type Connection, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import { type Address, Founder, type FounderMessage, type Name } from '@paxon/synod'
 import { CLOSE, decodeGodMessage, encodeGodMessage, type GodHello, type GodMessage } from '@paxon/wire'
-import type { Surroundings } from './surroundings.js'
+import type { Surroundings } from './surroundings.ts'
 
 const BEAT_MS = 100
 /** Two addresses of the same god. */

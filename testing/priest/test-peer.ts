@@ -1,8 +1,8 @@
 import { type CloseReason, type Connection, MemoryNetwork } from '@paxon/messenger'
 import { type Address, birthOf, type Name, nameOf } from '@paxon/synod'
 import { decodeHello, encodeHello, encodePeerFrame, HELLO_BYTES_MAX, PEER_VERSIONS, type PeerHello } from '@paxon/wire'
-import { PORT } from './host.js'
-import type { Island } from './island.js'
+import { PORT } from './host.ts'
+import type { Island } from './island.ts'
 
 const HEX = 'f'.repeat(16)
 

@@ -2,7 +2,7 @@
 // encoded as a URI, and each answer a line on file descriptor 3. What commands print goes to stdout and stderr.
 import { writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { useCompileCache } from '../../packages/parliament/dist/compile-cache.js'
+import { useCompileCache } from '../../packages/parliament/src/compile-cache.ts'
 
 useCompileCache()
 const { run } = await import('../../dist/run.js')

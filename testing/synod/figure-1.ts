@@ -1,5 +1,5 @@
-import { type BallotOnRecord, nameOf } from '../../packages/synod/src/index.js'
-import { decreeOf } from './transcript.js'
+import { type BallotOnRecord, nameOf } from '../../packages/synod/src/index.ts'
+import { decreeOf } from './transcript.ts'
 
 const author = { name: nameOf('alpha'), incarnation: 1 }
 

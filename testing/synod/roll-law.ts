@@ -1,5 +1,5 @@
-import { RollHistory } from '../../packages/law/src/executor/roll-history.js'
-import type { Birth, Decree, Name, RollChange, RollPlan, RollStep, Seat } from '../../packages/synod/src/index.js'
+import { RollHistory } from '../../packages/law/src/executor/roll-history.ts'
+import type { Birth, Decree, Name, RollChange, RollPlan, RollStep, Seat } from '../../packages/synod/src/index.ts'
 
 const encoded = (...words: (string | number)[]): Decree => new TextEncoder().encode(words.join(' '))
 

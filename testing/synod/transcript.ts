@@ -7,7 +7,7 @@ import {
   type Name,
   noticeText,
   recordText,
-} from '../../packages/synod/src/index.js'
+} from '../../packages/synod/src/index.ts'
 
 // Snapshots of transcripts are written as they are, without quotes.
 expect.addSnapshotSerializer({ test: (value) => typeof value === 'string', print: (value) => String(value) })

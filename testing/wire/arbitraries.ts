@@ -15,9 +15,9 @@ import {
   SNAPSHOT_STATES,
   STATES,
   type Topic,
-} from '../../packages/wire/src/index.js'
-import { FIELDS, type Field } from '../../packages/wire/src/message-fields.js'
-import { MESSAGES } from '../../packages/wire/src/peer-frame.js'
+} from '../../packages/wire/src/index.ts'
+import { FIELDS, type Field } from '../../packages/wire/src/message-fields.ts'
+import { MESSAGES } from '../../packages/wire/src/peer-frame.ts'
 
 /**
  * Everything that the types allow to be sent, with more values from the edges of their ranges than chance would draw.

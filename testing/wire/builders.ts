@@ -1,7 +1,7 @@
 import { birthOf, type Message, type Name, nameOf } from '@paxon/synod'
-import type { PeerHello } from '../../packages/wire/src/index.js'
-import { FIELDS, type Field } from '../../packages/wire/src/message-fields.js'
-import { MESSAGES } from '../../packages/wire/src/peer-frame.js'
+import type { PeerHello } from '../../packages/wire/src/index.ts'
+import { FIELDS, type Field } from '../../packages/wire/src/message-fields.ts'
+import { MESSAGES } from '../../packages/wire/src/peer-frame.ts'
 
 /** Messages and hellos for tests, which name only the fields that they are about. */
 

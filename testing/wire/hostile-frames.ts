@@ -1,4 +1,4 @@
-import { memoryInUse } from '../memory.js'
+import { memoryInUse } from '../memory.ts'
 
 /** Numbers in [0, 1). */
 export type Chance = () => number

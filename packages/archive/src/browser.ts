@@ -2,7 +2,7 @@
  * The entry point for browsers (condition `browser` in package.json): parsing and printing of messagebook lines. Must
  * not import Node modules.
  */
-export { bookDecreeText as text, lineProse } from './messagebook/print-book.js'
+export { bookDecreeText as text, lineProse } from './messagebook/print-book.ts'
 export {
   type BookDecree,
   type BookLine,
@@ -11,5 +11,5 @@ export {
   type NumberedDecree,
   parseLine,
   type RollLine,
-} from './messagebook/read-book.js'
-export { startOf } from './text.js'
+} from './messagebook/read-book.ts'
+export { startOf } from './text.ts'

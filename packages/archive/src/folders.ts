@@ -3,10 +3,10 @@ import type { Membership } from '@paxon/law'
 import { asErrno, type Disk, isFileError, type LedgerReading, openReading, ownerIn } from '@paxon/ledger'
 import { isName, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { decreesInLedger } from './audit/cut-ledgers.js'
-import type { UnreadFile } from './audit/findings.js'
-import { readBook } from './messagebook/book-file.js'
-import type { BookReading } from './messagebook/read-book.js'
+import { decreesInLedger } from './audit/cut-ledgers.ts'
+import type { UnreadFile } from './audit/findings.ts'
+import { readBook } from './messagebook/book-file.ts'
+import type { BookReading } from './messagebook/read-book.ts'
 
 /**
  * Opens the ledger of a priest, which may be running.

@@ -1,5 +1,5 @@
 import { withoutControls } from '@paxon/law'
-import { startOf } from '../src/text.js'
+import { startOf } from '../src/text.ts'
 
 const EMOJI = [
   '1️⃣',

@@ -1,4 +1,4 @@
-import { csvField } from '../src/text.js'
+import { csvField } from '../src/text.ts'
 
 test.each([
   ['=1+1', "'=1+1"],

@@ -29,12 +29,12 @@
  * scripts/build-chamber.js bundles both pages into dist/site. `npx jest chamber/test/browser` tests them in Chromium,
  * and `node packages/chamber/test/browser/take-pictures.js` renews the console's pictures in the manual.
  */
-export { type Act, actText, parseAct } from './acting/acts.js'
-export { type Play, perform } from './acting/perform.js'
-export { TOURS, type Tour, type TourName } from './acting/tours.js'
-export { replayBook } from './replay/book.js'
-export { invariantVerdicts, type Verdict, verdicts } from './scene/conditions.js'
-export type { LetterInScene, SceneEvent } from './scene/events.js'
-export { type Frame, Recording } from './scene/recording.js'
-export { after, emptyScene, type Line, type PriestInScene, type Scene } from './scene/scene.js'
-export { SITE } from './site.js'
+export { type Act, actText, parseAct } from './acting/acts.ts'
+export { type Play, perform } from './acting/perform.ts'
+export { TOURS, type Tour, type TourName } from './acting/tours.ts'
+export { replayBook } from './replay/book.ts'
+export { invariantVerdicts, type Verdict, verdicts } from './scene/conditions.ts'
+export type { LetterInScene, SceneEvent } from './scene/events.ts'
+export { type Frame, Recording } from './scene/recording.ts'
+export { after, emptyScene, type Line, type PriestInScene, type Scene } from './scene/scene.ts'
+export { SITE } from './site.ts'

@@ -1,7 +1,7 @@
 import { type ClientCounts, isBystander, type ListedClient } from '@paxon/wire'
-import { type Circumstances, proposedLimits, ratesOf, whyNoLimit } from '../src/live/account-use.js'
-import { topFolders } from '../src/live/team.js'
-import { clientOf, listOf } from './listed-clients.js'
+import { type Circumstances, proposedLimits, ratesOf, whyNoLimit } from '../src/live/account-use.ts'
+import { topFolders } from '../src/live/team.ts'
+import { clientOf, listOf } from './listed-clients.ts'
 
 const WRITER = { writes: 100_000 }
 

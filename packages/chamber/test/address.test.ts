@@ -1,5 +1,5 @@
-import { type Act, actText, parseAct } from '../src/index.js'
-import { type Address, addressText, parseAddress, STORY } from '../src/page/address.js'
+import { type Act, actText, parseAct } from '../src/index.ts'
+import { type Address, addressText, parseAddress, STORY } from '../src/page/address.ts'
 
 const acts: Act[] = [
   { at: 3, do: 'hold', letter: 12 },

@@ -1,6 +1,6 @@
 import { type Citizen, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import { type FolderSize, measureFolder, PARTS_MAX } from '../src/live/folder-size.js'
+import { type FolderSize, measureFolder, PARTS_MAX } from '../src/live/folder-size.ts'
 
 let parliament: TestParliament
 let citizen: Citizen

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
-import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
-import { World } from '../../../testing/citizen/world.js'
+import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../testing/citizen/world.ts'
 import { eventually } from '../../../testing/eventually.js'
-import { Follower } from '../src/live/follower.js'
-import { absenceOf, presides } from '../src/live/live-scene.js'
+import { Follower } from '../src/live/follower.ts'
+import { absenceOf, presides } from '../src/live/live-scene.ts'
 
 test('a page that nobody sees asks no priest, and a closed one leaves no connection', async () => {
   const alpha = new FakePriest(new World(), 'alpha', new FakeParliament())

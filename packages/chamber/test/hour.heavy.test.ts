@@ -1,9 +1,9 @@
 import { askClients, Citizen } from '@paxon/citizen'
 import { decodeSamples, SAMPLE_MS } from '@paxon/wire'
-import { failure, said, settled } from '../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET } from '../../../testing/citizen/rights-island.js'
-import { type Curve, hourOf, lifeOf } from '../src/live/hour.js'
-import { marksOf } from '../src/live/hour-marks.js'
+import { failure, said, settled } from '../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET } from '../../../testing/citizen/rights-island.ts'
+import { type Curve, hourOf, lifeOf } from '../src/live/hour.ts'
+import { marksOf } from '../src/live/hour-marks.ts'
 
 /** The samples of priests in memory, as the console puts them together. */
 

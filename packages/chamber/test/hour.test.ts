@@ -1,9 +1,9 @@
 import { encodeSamples, type PriestSamples, SAMPLE_MS, type Sample, type View } from '@paxon/wire'
-import { hourOf, type Life, lifeOf } from '../src/live/hour.js'
-import { marksOf } from '../src/live/hour-marks.js'
-import { HourReading } from '../src/live/hour-reading.js'
-import type { LivePriest } from '../src/live/live-scene.js'
-import { clockText } from '../src/live/value-texts.js'
+import { hourOf, type Life, lifeOf } from '../src/live/hour.ts'
+import { marksOf } from '../src/live/hour-marks.ts'
+import { HourReading } from '../src/live/hour-reading.ts'
+import type { LivePriest } from '../src/live/live-scene.ts'
+import { clockText } from '../src/live/value-texts.ts'
 
 const END = 60_000
 const QUIET = { decree: 0, decrees: 0, writes: 0, reads: 0, refusals: 0, cause: '', syncUs: 0, rss: 1, usedBytes: null }

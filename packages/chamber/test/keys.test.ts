@@ -1,7 +1,7 @@
 import { Citizen, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import { changeKey, type KeyPage, type KeyRow, leftOf, lineEndOf, ROWS, readKeys } from '../src/live/keys.js'
-import { RefreshedAnswer } from '../src/live/refreshed-answer.js'
+import { changeKey, type KeyPage, type KeyRow, leftOf, lineEndOf, ROWS, readKeys } from '../src/live/keys.ts'
+import { RefreshedAnswer } from '../src/live/refreshed-answer.ts'
 
 let parliament: TestParliament
 let citizen: Citizen

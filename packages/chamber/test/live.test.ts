@@ -1,11 +1,11 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { legislator } from '../../../testing/wire/status.js'
-import { type Facts, isOutdated } from '../src/live/facts.js'
-import { changesText } from '../src/live/follower.js'
-import { PageHistory } from '../src/live/history.js'
-import { LetterReplay, STEP_MS } from '../src/live/letter-replay.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { type Facts, isOutdated } from '../src/live/facts.ts'
+import { changesText } from '../src/live/follower.ts'
+import { PageHistory } from '../src/live/history.ts'
+import { LetterReplay, STEP_MS } from '../src/live/letter-replay.ts'
 import {
   isMissedByAll,
   type LivePriest,
@@ -13,10 +13,10 @@ import {
   pauseOf,
   presidentOf,
   wholeParliament,
-} from '../src/live/live-scene.js'
-import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.js'
-import { ReachAdvice } from '../src/live/reach-advice.js'
-import { shortened, shortNumber } from '../src/scene/labels.js'
+} from '../src/live/live-scene.ts'
+import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.ts'
+import { ReachAdvice } from '../src/live/reach-advice.ts'
+import { shortened, shortNumber } from '../src/scene/labels.ts'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
 const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)

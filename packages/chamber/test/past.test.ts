@@ -8,9 +8,9 @@ import {
   readFolderPast,
   readKeyPast,
   valueBefore,
-} from '../src/live/key-history.js'
-import { excerptOf, lineDifference } from '../src/live/line-difference.js'
-import { readWrites, writeText } from '../src/live/recent-writes.js'
+} from '../src/live/key-history.ts'
+import { excerptOf, lineDifference } from '../src/live/line-difference.ts'
+import { readWrites, writeText } from '../src/live/recent-writes.ts'
 
 const { signal } = new AbortController()
 let parliament: TestParliament

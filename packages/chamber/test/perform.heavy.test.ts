@@ -8,9 +8,9 @@ import {
   TOURS,
   type TourName,
   verdicts,
-} from '../src/index.js'
-import { headingOf, invariantVerdicts } from '../src/scene/conditions.js'
-import { contents, explanation } from '../src/scene/explain.js'
+} from '../src/index.ts'
+import { headingOf, invariantVerdicts } from '../src/scene/conditions.ts'
+import { contents, explanation } from '../src/scene/explain.ts'
 
 const SEVEN: Play & { kind: 'story' } = {
   kind: 'story',

@@ -1,5 +1,5 @@
 import { nameOf } from '@paxon/synod'
-import { after, emptyScene, Recording, type Scene, type SceneEvent } from '../src/index.js'
+import { after, emptyScene, Recording, type Scene, type SceneEvent } from '../src/index.ts'
 
 const ballot = { round: 1, by: { name: nameOf('alpha'), incarnation: 1 } }
 const LONG = 300

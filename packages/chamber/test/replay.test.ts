@@ -1,5 +1,5 @@
-import { replayBook, verdicts } from '../src/index.js'
-import { HOSTILE, hostileBook } from './book.js'
+import { replayBook, verdicts } from '../src/index.ts'
+import { HOSTILE, hostileBook } from './book.ts'
 
 test('a messagebook plays line by line, and skips what is no line', () => {
   const recording = replayBook(`${hostileBook()}{"v":1,"seq":9,"me`)

@@ -1,6 +1,6 @@
-import { perform } from '../src/index.js'
-import { parseAddress } from '../src/page/address.js'
-import { verdicts } from '../src/scene/conditions.js'
+import { perform } from '../src/index.ts'
+import { parseAddress } from '../src/page/address.ts'
+import { verdicts } from '../src/scene/conditions.ts'
 
 function opened(hash: string) {
   const { play, acts, step } = parseAddress(hash)

@@ -7,8 +7,8 @@ import {
   ParliamentError,
   untoldClients,
 } from '@paxon/wire'
-import { Citizen } from './citizen.js'
-import type { CallOptions } from './options.js'
+import { Citizen } from './citizen.ts'
+import type { CallOptions } from './options.ts'
 
 /**
  * Asks priests for their clients. Needs no majority; the result names the priests that reported nothing.

@@ -2,20 +2,20 @@
 import type { DefinedLaw, KeyChange, StepName } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
-import { accountLimitsOf, accountsOf } from './accounts/account-calls.js'
-import type { Accounts } from './accounts/accounts.js'
-import type { Caller } from './calls/caller.js'
-import { callsOnce, type Once } from './calls/once.js'
-import { closedError } from './errors.js'
-import { type HandedWrites, writesThrough } from './handed-writes.js'
-import type { StandardSchema } from './json/json-codec.js'
-import { JsonKeys, type JsonOptions } from './json/json-keys.js'
-import { type AtomicallyOptions, atomically } from './keys/atomically.js'
-import type { Tx } from './keys/attempt.js'
-import { type ExpireOptions, expire } from './keys/expire.js'
-import type { WriteOptions } from './keys/fence.js'
-import { deleteKey, get } from './keys/get-and-delete.js'
-import type { Lease } from './keys/lease.js'
+import { accountLimitsOf, accountsOf } from './accounts/account-calls.ts'
+import type { Accounts } from './accounts/accounts.ts'
+import type { Caller } from './calls/caller.ts'
+import { callsOnce, type Once } from './calls/once.ts'
+import { closedError } from './errors.ts'
+import { type HandedWrites, writesThrough } from './handed-writes.ts'
+import type { StandardSchema } from './json/json-codec.ts'
+import { JsonKeys, type JsonOptions } from './json/json-keys.ts'
+import { type AtomicallyOptions, atomically } from './keys/atomically.ts'
+import type { Tx } from './keys/attempt.ts'
+import { type ExpireOptions, expire } from './keys/expire.ts'
+import type { WriteOptions } from './keys/fence.ts'
+import { deleteKey, get } from './keys/get-and-delete.ts'
+import type { Lease } from './keys/lease.ts'
 import {
   type Entry,
   type KeyEntry,
@@ -25,9 +25,9 @@ import {
   type Page,
   type PageOptions,
   page,
-} from './keys/list.js'
-import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.js'
-import { noteGet } from './keys/plain-reads.js'
+} from './keys/list.ts'
+import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.ts'
+import { noteGet } from './keys/plain-reads.ts'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -35,7 +35,7 @@ import {
   type PutAllOptions,
   putAll,
   writeAll,
-} from './keys/put-all-and-delete-prefix.js'
+} from './keys/put-all-and-delete-prefix.ts'
 import {
   type CasChange,
   cas,
@@ -44,22 +44,22 @@ import {
   increment,
   put,
   type Swapped,
-} from './keys/put-cas-increment.js'
-import type { Deleted, Got, Put } from './keys/results.js'
-import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
-import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.js'
-import { unchanged } from './keys/write.js'
-import type { KeyTtl, PutOptions } from './keys/write-options.js'
-import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.js'
-import { type LeadOptions, lead } from './lasting/lead.js'
-import { type Registration, register } from './lasting/register.js'
-import type { LastingOptions } from './lasting/retry-loop.js'
-import type { LawClient } from './law-client.js'
-import type { HandedLeases, Writing } from './locks/handed-leases.js'
-import type { HeldLock } from './locks/held-lock.js'
-import type { Leader } from './locks/leaders.js'
-import { type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
-import type { LockOptions } from './locks/lock-option-checks.js'
+} from './keys/put-cas-increment.ts'
+import type { Deleted, Got, Put } from './keys/results.ts'
+import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.ts'
+import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.ts'
+import { unchanged } from './keys/write.ts'
+import type { KeyTtl, PutOptions } from './keys/write-options.ts'
+import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.ts'
+import { type LeadOptions, lead } from './lasting/lead.ts'
+import { type Registration, register } from './lasting/register.ts'
+import type { LastingOptions } from './lasting/retry-loop.ts'
+import type { LawClient } from './law-client.ts'
+import type { HandedLeases, Writing } from './locks/handed-leases.ts'
+import type { HeldLock } from './locks/held-lock.ts'
+import type { Leader } from './locks/leaders.ts'
+import { type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.ts'
+import type { LockOptions } from './locks/lock-option-checks.ts'
 import {
   type Freed,
   freeLock,
@@ -68,9 +68,9 @@ import {
   listLocks,
   lockStatus,
   type WhoseLock,
-} from './locks/lock-status.js'
-import { type OnceWork, type RanOnce, type RunOnceOptions, runOnce } from './locks/run-once.js'
-import type { WebLocks } from './locks/web-locks.js'
+} from './locks/lock-status.ts'
+import { type OnceWork, type RanOnce, type RunOnceOptions, runOnce } from './locks/run-once.ts'
+import type { WebLocks } from './locks/web-locks.ts'
 import {
   type HeldLocks,
   type UntypedName,
@@ -78,8 +78,8 @@ import {
   underLock,
   underLocks,
   type Work,
-} from './locks/work-under-locks.js'
-import type { Watched } from './options.js'
+} from './locks/work-under-locks.ts'
+import type { Watched } from './options.ts'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -89,17 +89,17 @@ import {
   OF_CITIZEN,
   optionsFrom,
   type UrlOptions,
-} from './options.js'
-import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
-import { type Inquired, inquire, type Proposed, propose } from './raw-calls.js'
-import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
-import type { HistoryOptions, KeyHistory } from './watches/history.js'
-import type { Mirror, MirrorOptions } from './watches/mirror.js'
-import type { PastEntry, PastOptions } from './watches/past.js'
-import { type WaitForOptions, waitFor } from './watches/wait-for.js'
-import type { LockEvent, WatchOptions } from './watches/watch.js'
-import type { WatchEvent } from './watches/watch-event.js'
-import { yielding, yieldingItems } from './yielding.js'
+} from './options.ts'
+import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.ts'
+import { type Inquired, inquire, type Proposed, propose } from './raw-calls.ts'
+import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.ts'
+import type { HistoryOptions, KeyHistory } from './watches/history.ts'
+import type { Mirror, MirrorOptions } from './watches/mirror.ts'
+import type { PastEntry, PastOptions } from './watches/past.ts'
+import { type WaitForOptions, waitFor } from './watches/wait-for.ts'
+import type { LockEvent, WatchOptions } from './watches/watch.ts'
+import type { WatchEvent } from './watches/watch-event.ts'
+import { yielding, yieldingItems } from './yielding.ts'
 
 /**
  * A client of a parliament, for Node and browsers. Share one instance across your program. It needs to reach only one

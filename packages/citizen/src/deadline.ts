@@ -1,7 +1,7 @@
 import type { TurnRequest } from '@paxon/wire'
-import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
-import type { CallOptions } from './options.js'
-import { PREMISES, type Premises, premisesOf, restingOn } from './premises.js'
+import { DEADLINE_MS_MAX } from './defaults-and-limits.ts'
+import type { CallOptions } from './options.ts'
+import { PREMISES, type Premises, premisesOf, restingOn } from './premises.ts'
 
 // A call such as `update` takes several steps within one deadline. Each step is a call whose deadline is the remaining
 // time.

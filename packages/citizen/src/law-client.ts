@@ -12,15 +12,15 @@ import {
   Refused,
 } from '@paxon/law'
 import { badRequest, type Outcome, ParliamentError, quoted, says } from '@paxon/wire'
-import type { Answer } from './calls/call.js'
-import type { Caller } from './calls/caller.js'
-import type { SearchOptions } from './connection/priest-search.js'
-import { limitsIn, stepOf } from './deadline.js'
-import { refuseFence } from './keys/fence.js'
-import { TimeBudget } from './keys/time-budget.js'
-import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from './options.js'
-import type { OrderlyEnd } from './orderly-end.js'
-import type { Era } from './premises.js'
+import type { Answer } from './calls/call.ts'
+import type { Caller } from './calls/caller.ts'
+import type { SearchOptions } from './connection/priest-search.ts'
+import { limitsIn, stepOf } from './deadline.ts'
+import { refuseFence } from './keys/fence.ts'
+import { TimeBudget } from './keys/time-budget.ts'
+import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from './options.ts'
+import type { OrderlyEnd } from './orderly-end.ts'
+import type { Era } from './premises.ts'
 
 /** A law's functions as a client calls them: asynchronous, and without the state parameter. */
 export type RemoteFunctions<Functions> = {

@@ -21,8 +21,8 @@ import {
   parliamentSchema,
   readUrl,
 } from '@paxon/wire'
-import { addressesFrom } from './connection/addresses.js'
-import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
+import { addressesFrom } from './connection/addresses.ts'
+import { DEADLINE_MS_MAX } from './defaults-and-limits.ts'
 
 /** A priest in the same program, such as an embedded `Priest`. */
 export interface PriestHere {

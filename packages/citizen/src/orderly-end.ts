@@ -1,9 +1,9 @@
 import type { Clock } from '@paxon/messenger'
-import type { PendingCalls } from './calls/sending-and-retries.js'
-import { closedError } from './errors.js'
-import type { LeaseRenewer } from './locks/lease-renewer.js'
-import { atMost } from './signals.js'
-import { yielding } from './yielding.js'
+import type { PendingCalls } from './calls/sending-and-retries.ts'
+import { closedError } from './errors.ts'
+import type { LeaseRenewer } from './locks/lease-renewer.ts'
+import { atMost } from './signals.ts'
+import { yielding } from './yielding.ts'
 
 /** The fraction of the shutdown time that calls in flight get. The rest is reserved for ending the leases. */
 const FOR_CALLS = 3 / 4

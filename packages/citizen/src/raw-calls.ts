@@ -1,10 +1,10 @@
-import { asGiven } from './calls/body-forms.js'
-import type { Answer } from './calls/call.js'
-import { checkedBytes } from './calls/caller.js'
-import type { LawCalls } from './calls/law-calls.js'
-import { refuseFence } from './keys/fence.js'
-import { noteWrite } from './keys/plain-reads.js'
-import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from './options.js'
+import { asGiven } from './calls/body-forms.ts'
+import type { Answer } from './calls/call.ts'
+import { checkedBytes } from './calls/caller.ts'
+import type { LawCalls } from './calls/law-calls.ts'
+import { refuseFence } from './keys/fence.ts'
+import { noteWrite } from './keys/plain-reads.ts'
+import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from './options.ts'
 
 // `propose` and `inquire`, which send a law the bytes that the program has encoded itself.
 

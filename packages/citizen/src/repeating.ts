@@ -1,6 +1,6 @@
 import type { Clock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { pause } from './signals.js'
+import { pause } from './signals.ts'
 
 /**
  * Repeats an attempt until it resolves. Only a `ParliamentError` can lead to another one.

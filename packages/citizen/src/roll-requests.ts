@@ -9,8 +9,8 @@ import {
   type RollAnswer,
   type RollState,
 } from '@paxon/wire'
-import type { RollReply, RollRequest } from './calls/call.js'
-import { type CallOptions, OF_EVERY_CALL } from './options.js'
+import type { RollReply, RollRequest } from './calls/call.ts'
+import { type CallOptions, OF_EVERY_CALL } from './options.ts'
 
 /** The membership of the parliament, and the progress of any pending change. A priest with a seat is a voter. */
 export interface RollStatus {

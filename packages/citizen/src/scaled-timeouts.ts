@@ -1,6 +1,6 @@
 import { LEASE_TTL_MS_MIN } from '@paxon/law'
 import { stretch, stretched } from '@paxon/wire'
-import * as limits from './defaults-and-limits.js'
+import * as limits from './defaults-and-limits.ts'
 
 /** The client's network timeouts before scaling. `defaults-and-limits.ts` explains each. */
 const USUAL = {

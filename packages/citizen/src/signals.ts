@@ -1,6 +1,6 @@
 import type { Clock } from '@paxon/messenger'
 import { isThenable } from '@paxon/wire'
-import { onAbort } from './calls/sending-and-retries.js'
+import { onAbort } from './calls/sending-and-retries.ts'
 
 /**
  * Like `AbortSignal.any`, plus `detach` to unsubscribe from the sources. A built-in signal with a listener

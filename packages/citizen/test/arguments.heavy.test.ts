@@ -1,6 +1,6 @@
 import { ParliamentError } from '@paxon/wire'
-import { onePriest } from '../../../testing/citizen/fake-priest.js'
-import { Citizen, type CitizenOptions } from '../src/index.js'
+import { onePriest } from '../../../testing/citizen/fake-priest.ts'
+import { Citizen, type CitizenOptions } from '../src/index.ts'
 
 // What programs without types hand over, or read from their environment.
 

@@ -1,6 +1,6 @@
 import type { CitizenReply, CitizenRequest } from '@paxon/wire'
-import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../testing/citizen/world.js'
+import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../testing/citizen/world.ts'
 
 const OTHER = 'f'.repeat(32)
 

@@ -1,4 +1,4 @@
-import { twoPrograms } from '../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../testing/citizen/two-programs.ts'
 
 /** A function that is written in a hurry loses no work without an error. */
 

@@ -7,9 +7,9 @@ import {
   onePriest,
   openPort,
   withoutPresident,
-} from '../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../testing/citizen/world.js'
-import { BODY_BYTES_MAX, Citizen } from '../src/index.js'
+} from '../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../testing/citizen/world.ts'
+import { BODY_BYTES_MAX, Citizen } from '../src/index.ts'
 
 describe('the calls of a citizen', () => {
   test('put, get, delete and cas', async () => {

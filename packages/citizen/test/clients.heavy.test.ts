@@ -1,6 +1,6 @@
 import { askClients } from '@paxon/citizen'
 import { RELEASE } from '@paxon/wire'
-import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.js'
+import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.ts'
 
 let island: RightsIsland
 

@@ -1,6 +1,6 @@
 import type { Tx } from '@paxon/citizen'
-import { type Handle, orders, setUp } from '../../../testing/citizen/consumers.js'
-import { expectWarnings } from '../../../testing/warnings.js'
+import { type Handle, orders, setUp } from '../../../testing/citizen/consumers.ts'
+import { expectWarnings } from '../../../testing/warnings.ts'
 
 /** Correct programs under load, which a guard that judges by timing would harm. */
 

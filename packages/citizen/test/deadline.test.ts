@@ -1,6 +1,6 @@
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
-import { World } from '../../../testing/citizen/world.js'
-import type { Citizen } from '../src/index.js'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../testing/citizen/world.ts'
+import type { Citizen } from '../src/index.ts'
 
 const deadlineMs = 3_000
 

@@ -1,6 +1,6 @@
-import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
-import { Island } from '../../../testing/priest/island.js'
-import { TwistedLaw } from '../../../testing/priest/twisted-law.js'
+import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { TwistedLaw } from '../../../testing/priest/twisted-law.ts'
 
 /**
  * The error codes that a program gets from the citizens' library (docs/reference/ERRORS.md), with real priests in

@@ -1,9 +1,9 @@
 import { DELETED_MAX, lockQuestion } from '@paxon/law'
 import type { Name } from '@paxon/synod'
 import { type CitizenRequest, decodeRollAnswer, encodeReplies, encodeRollAnswer, utf8 } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../testing/citizen/world.js'
-import { Citizen, type Lease, type WriteOptions } from '../src/index.js'
+import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../testing/citizen/world.ts'
+import { Citizen, type Lease, type WriteOptions } from '../src/index.ts'
 
 const OTHER = 'f'.repeat(32)
 const ttlMs = 60_000

@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { withSharedTimers } from '../src/shared-timers.js'
+import { withSharedTimers } from '../src/shared-timers.ts'
 
 function setUp() {
   const inner = new ManualClock()

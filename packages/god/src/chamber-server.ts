@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { HttpAnswer, HttpPost } from '@paxon/messenger'
 import { isName, type Name, nameOf } from '@paxon/synod'
 import { nameValue, ParliamentError } from '@paxon/wire'
-import type { Pages } from './listen.js'
+import type { Pages } from './listen.ts'
 
 /** What the chamber page (web console) can do to a priest. `back` undoes the others. */
 export const PRIEST_CHANGES = ['absent', 'freeze', 'kill', 'back'] as const

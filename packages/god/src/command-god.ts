@@ -28,7 +28,7 @@ import {
   type OptionNames,
   ParliamentError,
 } from '@paxon/wire'
-import { nodeRandomHex } from './random-hex.js'
+import { nodeRandomHex } from './random-hex.ts'
 
 /** A command for a running god. */
 export interface GodCommand {

@@ -41,10 +41,10 @@ import {
   roundTripFrom,
   VERSIONS,
 } from '@paxon/wire'
-import { type GodAddress, type GodSecrets, godDoor, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
-import { nodeRandomHex } from './random-hex.js'
-import { timesFor } from './scaled-timeouts.js'
-import { waitUntil } from './wait.js'
+import { type GodAddress, type GodSecrets, godDoor, godNetwork, listenAsGod, replaceSecrets } from './listen.ts'
+import { nodeRandomHex } from './random-hex.ts'
+import { timesFor } from './scaled-timeouts.ts'
+import { waitUntil } from './wait.ts'
 
 /**
  * Caps the exponential backoff when a rival god's higher ballot preempts this god's founding ballot. From the sixth

@@ -22,26 +22,26 @@
 
 export type { PriestAnswer } from '@paxon/messenger'
 export { ISLAND_NAMES } from '@paxon/synod'
-export { type Access, askPatiently, askPriest } from './ask-priest.js'
-export { BackupSource } from './backup/backup-source.js'
-export { ABOVE_MAX, safelyAbove } from './backup/first-number.js'
-export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'
-export { type Restored, type RestoreOptions, restore } from './backup/restore.js'
-export type { NewIslandOptions } from './backup/write-island.js'
-export * from './chamber-server.js'
-export * from './command-god.js'
-export { findOriginal } from './find-original.js'
-export * from './god.js'
-export * from './island/end-island.js'
-export { hasGod, hasPriestOrCopy } from './island/folders.js'
-export * from './island/island.js'
+export { type Access, askPatiently, askPriest } from './ask-priest.ts'
+export { BackupSource } from './backup/backup-source.ts'
+export { ABOVE_MAX, safelyAbove } from './backup/first-number.ts'
+export { type Refounded, type RefoundOptions, refound } from './backup/refound.ts'
+export { type Restored, type RestoreOptions, restore } from './backup/restore.ts'
+export type { NewIslandOptions } from './backup/write-island.ts'
+export * from './chamber-server.ts'
+export * from './command-god.ts'
+export { findOriginal } from './find-original.ts'
+export * from './god.ts'
+export * from './island/end-island.ts'
+export { hasGod, hasPriestOrCopy } from './island/folders.ts'
+export * from './island/island.ts'
 export {
   ISLAND_PORT,
   ISLAND_SIZE,
   type IslandPriest,
   type IslandRecord,
   readIsland,
-} from './island/island-file.js'
-export type { Pages } from './listen.js'
-export { nodeRandomHex } from './random-hex.js'
-export { CAUTION_MS, FOUNDING_BEAT_MS, HELLO_MS, PRESENCE_MS } from './scaled-timeouts.js'
+} from './island/island-file.ts'
+export type { Pages } from './listen.ts'
+export { nodeRandomHex } from './random-hex.ts'
+export { CAUTION_MS, FOUNDING_BEAT_MS, HELLO_MS, PRESENCE_MS } from './scaled-timeouts.ts'

@@ -12,7 +12,7 @@ import {
 } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { GOD_FRAME_BYTES_MAX, ParliamentError } from '@paxon/wire'
-import { pause } from './wait.js'
+import { pause } from './wait.ts'
 
 /** The limit on concurrent connections from priests and CLI commands. */
 export const CONNECTIONS_MAX = 128

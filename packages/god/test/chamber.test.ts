@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ParliamentError } from '@paxon/wire'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { type ChamberOptions, chamberPages } from '../src/index.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { type ChamberOptions, chamberPages } from '../src/index.ts'
 
 const ORIGIN = 'http://127.0.0.1:4700'
 const TOKEN = 'a1'.repeat(16)

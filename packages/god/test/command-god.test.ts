@@ -4,7 +4,7 @@ import { NodeDisk } from '@paxon/ledger'
 import type { Network } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { pino } from 'pino'
-import { temporaryFolder } from '../../../testing/folder.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
 import {
   commandGod,
   endIsland,
@@ -13,9 +13,9 @@ import {
   PRESENCE_MS,
   type PresenceOptions,
   setPresence,
-} from '../src/index.js'
-import { writeIsland } from '../src/island/island-file.js'
-import { ALPHA, BETA, FakePriest, GOD_URL, settled, World } from './world.js'
+} from '../src/index.ts'
+import { writeIsland } from '../src/island/island-file.ts'
+import { ALPHA, BETA, FakePriest, GOD_URL, settled, World } from './world.ts'
 
 const command = (
   world: World,

@@ -1,7 +1,7 @@
 import type { Name } from '@paxon/synod'
 import { decodeGodMessage, encodeGodMessage, type GodMessage } from '@paxon/wire'
-import { CAUTION_MS, God } from '../src/index.js'
-import { ALPHA, BETA, dialGod, FakePriest, GAMMA, World } from './world.js'
+import { CAUTION_MS, God } from '../src/index.ts'
+import { ALPHA, BETA, dialGod, FakePriest, GAMMA, World } from './world.ts'
 
 const NAMES = [ALPHA, BETA]
 

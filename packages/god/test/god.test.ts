@@ -1,9 +1,9 @@
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, decodeGodMessage, encodeGodMessage, VERSIONS } from '@paxon/wire'
 import { pino } from 'pino'
-import { HELLO_MS } from '../src/index.js'
-import { parliamentObjection } from '../src/island/priest-checks.js'
-import { ALPHA, BETA, dialGod, FakePriest, GAMMA, World } from './world.js'
+import { HELLO_MS } from '../src/index.ts'
+import { parliamentObjection } from '../src/island/priest-checks.ts'
+import { ALPHA, BETA, dialGod, FakePriest, GAMMA, World } from './world.ts'
 
 const KV = { name: 'kv', version: 1 }
 

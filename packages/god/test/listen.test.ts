@@ -1,8 +1,8 @@
 import { type CloseReason, type Connection, type Listener, MemoryNetwork } from '@paxon/messenger'
 import { encodeFrame, GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { pino } from 'pino'
-import { requireFreePort } from '../src/listen.js'
-import { ALPHA, dialGod, settled, World } from './world.js'
+import { requireFreePort } from '../src/listen.ts'
+import { ALPHA, dialGod, settled, World } from './world.ts'
 
 test('god refuses more than 128 connections at once, and closes one for a frame over 256 KiB', async () => {
   const world = new World()

@@ -1,11 +1,11 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
-import { FORGET_MS } from '../../../testing/internals.js'
-import type { HostOptions } from '../../../testing/priest/host.js'
-import { RollIsland } from '../../../testing/priest/roll-island.js'
-import { TestPeer } from '../../../testing/priest/test-peer.js'
-import { God } from '../src/index.js'
+import { FORGET_MS } from '../../../testing/internals.ts'
+import type { HostOptions } from '../../../testing/priest/host.ts'
+import { RollIsland } from '../../../testing/priest/roll-island.ts'
+import { TestPeer } from '../../../testing/priest/test-peer.ts'
+import { God } from '../src/index.ts'
 
 /** Real gods and real priests in memory, while rolls and addresses change. */
 

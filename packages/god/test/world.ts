@@ -11,8 +11,8 @@ import {
 } from '@paxon/synod'
 import { decodeGodMessage, encodeGodMessage, GOD_FRAME_BYTES_MAX, type GodHello, type GodMessage } from '@paxon/wire'
 import { pino } from 'pino'
-import { World as BareWorld } from '../../../testing/citizen/world.js'
-import { God, type GodOptions } from '../src/index.js'
+import { World as BareWorld } from '../../../testing/citizen/world.ts'
+import { God, type GodOptions } from '../src/index.ts'
 
 export const [ALPHA, BETA, GAMMA] = [nameOf('alpha'), nameOf('beta'), nameOf('gamma')]
 export const GOD_URL = 'ws://god:4700'

@@ -1,7 +1,7 @@
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
-import { DoorFull, HUNG_UP } from './error-statuses.js'
-import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
+import { DoorFull, HUNG_UP } from './error-statuses.ts'
+import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.ts'
 
 /** The state of one HTTP connection. */
 export interface Caller {

@@ -1,5 +1,5 @@
 import type { Bearer, HttpHost } from '@paxon/priest'
-import type { Caller } from './callers.js'
+import type { Caller } from './callers.ts'
 
 // Feeds HTTP activity into the priest's per-client statistics.
 

@@ -1,10 +1,10 @@
 import type { Citizen, HistoryOptions, KeyHistory, PastOptions, Watched } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { countedPlaceOf, ParliamentError } from '@paxon/wire'
-import { DoorFull } from './error-statuses.js'
-import { type HttpLimits, RESERVED_READINGS } from './limits.js'
-import type { OpenRequest } from './open-request.js'
-import { type Peers, type Relays, tryOut } from './relays.js'
+import { DoorFull } from './error-statuses.ts'
+import { type HttpLimits, RESERVED_READINGS } from './limits.ts'
+import type { OpenRequest } from './open-request.ts'
+import { type Peers, type Relays, tryOut } from './relays.ts'
 
 /** The lines of a streamed response. */
 interface Lines {

@@ -13,8 +13,8 @@ import {
 } from '@paxon/law'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { HttpError, KeyReused } from './error-statuses.js'
-import { IDEMPOTENCY_KEY_CHARS_MAX } from './limits.js'
+import { HttpError, KeyReused } from './error-statuses.ts'
+import { IDEMPOTENCY_KEY_CHARS_MAX } from './limits.ts'
 
 // The header `Idempotency-Key`, after the IETF draft of that name.
 

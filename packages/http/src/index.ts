@@ -25,4 +25,4 @@
  * - docs/internals/ARCHITECTURE.md and docs/internals/BOUNDS.md: what is limited, and where
  * - docs/internals/ACCOUNTS.md: accounts and their rate limits
  */
-export { httpDoor } from './door.js'
+export { httpDoor } from './door.ts'

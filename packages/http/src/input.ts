@@ -4,7 +4,7 @@ import { badRequest, encodingOf, nameValue, quoted, showInvisible } from '@paxon
 import * as z from 'zod'
 // Imported directly: going through `z.core` would pull all of zod, with its locales, into a bundle.
 import { toDotPath } from 'zod/v4/core'
-import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
+import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.ts'
 
 // Parses and validates request arguments. Invalid input throws ParliamentError BAD_REQUEST.
 

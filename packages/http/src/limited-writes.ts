@@ -1,9 +1,9 @@
 import { type Citizen, Withdrawal } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { HUNG_UP } from './error-statuses.js'
-import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
-import { waitedTooLong, waitForTurn } from './turns.js'
+import { HUNG_UP } from './error-statuses.ts'
+import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.ts'
+import { waitedTooLong, waitForTurn } from './turns.ts'
 
 type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 

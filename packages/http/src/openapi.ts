@@ -1,10 +1,10 @@
 import * as z from 'zod'
-import { ERROR_STATUSES } from './error-statuses.js'
-import { REPLAYED_HEADER } from './idempotency.js'
-import { JSON_TYPE, TEXT_TYPE } from './open-request.js'
-import { KEY_PATH, type Route, takesKey } from './route-builders.js'
-import { GET_HEADERS, ROUTES } from './routes.js'
-import * as s from './schemas.js'
+import { ERROR_STATUSES } from './error-statuses.ts'
+import { REPLAYED_HEADER } from './idempotency.ts'
+import { JSON_TYPE, TEXT_TYPE } from './open-request.ts'
+import { KEY_PATH, type Route, takesKey } from './route-builders.ts'
+import { GET_HEADERS, ROUTES } from './routes.ts'
+import * as s from './schemas.ts'
 
 export const OPENAPI_PATH = '/v1/openapi.json'
 

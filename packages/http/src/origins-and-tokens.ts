@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import type { HttpExchange } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
 import { ParliamentError, quoted } from '@paxon/wire'
-import { HttpError } from './error-statuses.js'
+import { HttpError } from './error-statuses.ts'
 
 // Access checks. They use only the headers, and run before the body is read.
 

@@ -1,8 +1,8 @@
 import type { CallOptions, HandedWrites, TransactStep } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { HttpError } from './error-statuses.js'
-import { type KeyedRequest, ResultLost } from './idempotency.js'
+import { HttpError } from './error-statuses.ts'
+import { type KeyedRequest, ResultLost } from './idempotency.ts'
 
 // `If-Match` and `If-None-Match` of RFC 9110. The entity tag of a key is its version in quotation marks.
 

@@ -1,12 +1,12 @@
 import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
 import { definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
-import { HttpError } from './error-statuses.js'
-import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
-import { etagOf, isUnmodified, writeIf } from './preconditions.js'
-import { byUrl, KEY_PATH, post, type Route, writesOf } from './route-builders.js'
-import * as s from './schemas.js'
-import { writeLocks } from './watch-and-lock-streams.js'
+import { HttpError } from './error-statuses.ts'
+import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.ts'
+import { etagOf, isUnmodified, writeIf } from './preconditions.ts'
+import { byUrl, KEY_PATH, post, type Route, writesOf } from './route-builders.ts'
+import * as s from './schemas.ts'
+import { writeLocks } from './watch-and-lock-streams.ts'
 
 const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s
 const written = z.object({ decree, version })

@@ -1,7 +1,7 @@
 import { KEY_TTL_MS_MAX, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, PERMITS_MAX, type StepName } from '@paxon/law'
 import { ERROR_CODES, LEVELS } from '@paxon/wire'
 import * as z from 'zod'
-import { KEY_REUSED } from './error-statuses.js'
+import { KEY_REUSED } from './error-statuses.ts'
 
 /**
  * Schemas shared by several routes. Request schemas check types and reject unknown fields; the client library checks

@@ -1,8 +1,8 @@
 import type { HttpHost } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
-import { DoorFull } from './error-statuses.js'
-import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.js'
-import { waitedTooLong, waitForTurn } from './turns.js'
+import { DoorFull } from './error-statuses.ts'
+import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.ts'
+import { waitedTooLong, waitForTurn } from './turns.ts'
 
 /** A potentially large call made for a request. */
 export interface LargeStep {

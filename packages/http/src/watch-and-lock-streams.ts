@@ -2,10 +2,10 @@ import { type Citizen, type Page, RELAYED, type WatchEvent, type Watched, type W
 import { jsonLine } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
-import { Readings } from './history-and-past.js'
-import type { HttpLimits } from './limits.js'
-import type { OpenRequest } from './open-request.js'
-import { type Peers, Relays, tryOut } from './relays.js'
+import { Readings } from './history-and-past.ts'
+import type { HttpLimits } from './limits.ts'
+import type { OpenRequest } from './open-request.ts'
+import { type Peers, Relays, tryOut } from './relays.ts'
 
 /** How often to check for contact with a president while watches are open, in ms. */
 const LOOK_MS = 100

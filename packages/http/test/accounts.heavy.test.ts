@@ -2,8 +2,8 @@ import type { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.js'
-import { Watches } from '../../../testing/internals.js'
+import { HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.ts'
+import { Watches } from '../../../testing/internals.ts'
 
 let island: HttpIsland
 let admin: Citizen

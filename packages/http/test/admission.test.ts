@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
-import { HttpIsland, head, ORIGIN, refused, SECRET } from '../../../testing/http/http-island.js'
-import { SPARE_SOCKETS } from '../../../testing/internals.js'
+import { HttpIsland, head, ORIGIN, refused, SECRET } from '../../../testing/http/http-island.ts'
+import { SPARE_SOCKETS } from '../../../testing/internals.ts'
 
 const bearer = (token: string) => ({ headers: { authorization: `Bearer ${token}` } })
 

@@ -1,8 +1,8 @@
 import { gzipSync } from 'node:zlib'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
-import { JSON_BYTES_MAX } from '../src/limits.js'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.ts'
+import { JSON_BYTES_MAX } from '../src/limits.ts'
 
 describe('bad input', () => {
   let island: HttpIsland

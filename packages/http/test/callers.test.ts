@@ -1,5 +1,5 @@
-import { Callers } from '../src/callers.js'
-import { HTTP_LIMITS } from '../src/limits.js'
+import { Callers } from '../src/callers.ts'
+import { HTTP_LIMITS } from '../src/limits.ts'
 
 const MIB = 1024 * 1024
 

@@ -1,6 +1,6 @@
 import { askClients } from '@paxon/citizen'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, SECRET } from '../../../testing/http/http-island.js'
+import { HttpIsland, SECRET } from '../../../testing/http/http-island.ts'
 
 let island: HttpIsland
 

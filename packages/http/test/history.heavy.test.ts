@@ -1,6 +1,6 @@
 import { httpToken } from '@paxon/messenger'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, refused, SECRET } from '../../../testing/http/http-island.js'
+import { HttpIsland, refused, SECRET } from '../../../testing/http/http-island.ts'
 
 let island: HttpIsland
 afterEach(() => island.stop())

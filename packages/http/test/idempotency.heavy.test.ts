@@ -1,11 +1,11 @@
 import { attachedQuestion, KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.js'
-import { refused } from '../../../testing/http/http-island.js'
-import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.js'
-import type { HostOptions } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.ts'
+import { refused } from '../../../testing/http/http-island.ts'
+import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.ts'
+import type { HostOptions } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
 
 /** Requests with an `Idempotency-Key`, and what a priest does when a caller hangs up. */
 

@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { Citizen, RELAYED } from '@paxon/citizen'
 import { STEP_NAMES, STEPS, type StepName, type TransactOperation, VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
-import { ERROR_STATUSES } from '../src/error-statuses.js'
-import { KEY_PATH } from '../src/route-builders.js'
-import { ROUTES } from '../src/routes.js'
-import { step, stepResult } from '../src/schemas.js'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.ts'
+import { ERROR_STATUSES } from '../src/error-statuses.ts'
+import { KEY_PATH } from '../src/route-builders.ts'
+import { ROUTES } from '../src/routes.ts'
+import { step, stepResult } from '../src/schemas.ts'
 
 let island: HttpIsland
 beforeAll(async () => {

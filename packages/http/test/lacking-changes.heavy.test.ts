@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import type { HttpHost } from '@paxon/priest'
 import { soon } from '../../../testing/eventually.js'
-import { HttpIsland, linesOf, refused } from '../../../testing/http/http-island.js'
+import { HttpIsland, linesOf, refused } from '../../../testing/http/http-island.ts'
 
 type Read = (after: number, bytes: number, done: (read: { decrees: [] }, error: Error) => void) => void
 type Inside = Pick<HttpHost, 'peersFor'> & { parts: { ledger: { read: Read } } }

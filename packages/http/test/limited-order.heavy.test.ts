@@ -1,8 +1,8 @@
 import type { AccountSettings } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
-import { settled } from '../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../testing/citizen/rights-island.js'
-import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.js'
+import { settled } from '../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../testing/citizen/rights-island.ts'
+import { MemoryDoors, type Reply } from '../../../testing/http/memory-doors.ts'
 
 /** The order in which a follower's HTTP API passes on the writes of a rate-limited account. */
 

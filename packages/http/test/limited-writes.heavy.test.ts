@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type AccountSettings, askClients, Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
-import { chanceOf } from '../../../testing/chance.js'
+import { chanceOf } from '../../../testing/chance.ts'
 import { eventually, soon } from '../../../testing/eventually.js'
-import { type Answer, HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.js'
-import { memoryInUse } from '../../../testing/memory.js'
-import { Callers } from '../src/callers.js'
-import { LimitedWrites } from '../src/limited-writes.js'
-import type { HttpLimits } from '../src/limits.js'
+import { type Answer, HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.ts'
+import { memoryInUse } from '../../../testing/memory.ts'
+import { Callers } from '../src/callers.ts'
+import { LimitedWrites } from '../src/limited-writes.ts'
+import type { HttpLimits } from '../src/limits.ts'
 
 // Some cases need about 10 s of a processor.
 jest.setTimeout(120_000)

@@ -1,4 +1,4 @@
-import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.ts'
 
 let island: HttpIsland
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { httpToken } from '@paxon/messenger'
-import { rightsOf, SECRET, secretOf } from '../../../testing/citizen/rights-island.js'
+import { rightsOf, SECRET, secretOf } from '../../../testing/citizen/rights-island.ts'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.ts'
 
 /** What happens when secrets and rights change. Each route meets each kind of right in the table of the library. */
 

@@ -1,4 +1,4 @@
-import { HttpIsland } from '../../../testing/http/http-island.js'
+import { HttpIsland } from '../../../testing/http/http-island.ts'
 
 test("the door's leases follow the round trip of its priest", async () => {
   const island = await HttpIsland.start({ priest: { roundTripMs: 600 } })

@@ -1,6 +1,6 @@
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, refused } from '../../../testing/http/http-island.js'
-import { Shares } from '../src/shares.js'
+import { HttpIsland, refused } from '../../../testing/http/http-island.ts'
+import { Shares } from '../src/shares.ts'
 
 const MIB = 1024 * 1024
 const by = (program: string) => ({ headers: { 'user-agent': program } })

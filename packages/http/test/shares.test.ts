@@ -1,6 +1,6 @@
 import { ManualClock } from '@paxon/messenger'
-import { HTTP_LIMITS, SHARE_BYTES } from '../src/limits.js'
-import { Shares } from '../src/shares.js'
+import { HTTP_LIMITS, SHARE_BYTES } from '../src/limits.ts'
+import { Shares } from '../src/shares.ts'
 
 /** Asks for pages of this size at once. @returns when each has begun, in ms */
 async function beginnings(count: number, pageBytes: number): Promise<number[]> {

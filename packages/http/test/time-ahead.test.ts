@@ -1,4 +1,4 @@
-import { turnAt } from '../src/time-ahead.js'
+import { turnAt } from '../src/time-ahead.ts'
 
 const writes = (length: number, deadlineAt: number, chargedBytes = 100) =>
   Array.from({ length }, () => ({ deadlineAt, chargedBytes }))

@@ -1,6 +1,6 @@
 import { askClients, Citizen } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import { HttpIsland } from '../../../testing/http/http-island.js'
+import { HttpIsland } from '../../../testing/http/http-island.ts'
 
 /** Without chunks, a closed connection ends a response. So over HTTP/1.0 only a length shows that a list is whole. */
 

@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, linesOf } from '../../../testing/http/http-island.js'
+import { HttpIsland, linesOf } from '../../../testing/http/http-island.ts'
 
 interface Inside extends Pick<HttpHost, 'peersFor'> {
   readonly law: { entries: { get(key: string): { value: string } } }

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8Into } from './encoding.js'
-import { byteCount, encodeJson, type JsonTail, jsonLength } from './plain-json.js'
+import { decodeUtf8, encodeUtf8Into } from './encoding.ts'
+import { byteCount, encodeJson, type JsonTail, jsonLength } from './plain-json.ts'
 
 /**
  * The attached form: JSON whose long strings follow it as raw bytes, so that they need no escaping, scanning or

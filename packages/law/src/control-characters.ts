@@ -1,4 +1,4 @@
-import { base64, decodeUtf8 } from './encoding.js'
+import { base64, decodeUtf8 } from './encoding.ts'
 
 /** Formats clients' bytes and strings for display. The content is untrusted, since any client can choose it. */
 

@@ -1,19 +1,19 @@
-import { base64, decodeUtf8 } from './encoding.js'
-import type { AccountRights } from './executor/accounts.js'
+import { base64, decodeUtf8 } from './encoding.ts'
+import type { AccountRights } from './executor/accounts.ts'
 import {
   type BallotNumber,
   decodeEnvelope,
   type EnrolEnvelope,
   type Envelope,
   SESSION_ID_MIN,
-} from './executor/envelope.js'
-import { isVoiding, voidedIn } from './executor/voiding.js'
-import { KEY_VALUE } from './law.js'
-import type { Fields } from './operations/fields.js'
-import { OPERATIONS, type Operation, readOperation } from './operations/operations.js'
-import { isPlainPut } from './operations/plain-put.js'
-import { type GetQuestion, QUESTION_NAMES, type Question, readQuestion } from './operations/questions.js'
-import type { Shown } from './operations/row.js'
+} from './executor/envelope.ts'
+import { isVoiding, voidedIn } from './executor/voiding.ts'
+import { KEY_VALUE } from './law.ts'
+import type { Fields } from './operations/fields.ts'
+import { OPERATIONS, type Operation, readOperation } from './operations/operations.ts'
+import { isPlainPut } from './operations/plain-put.ts'
+import { type GetQuestion, QUESTION_NAMES, type Question, readQuestion } from './operations/questions.ts'
+import type { Shown } from './operations/row.ts'
 
 /** Decrees as JSON and as short texts, for people and for tools that read ledgers. */
 

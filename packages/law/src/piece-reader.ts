@@ -1,4 +1,4 @@
-import { ByteReader, INTEGER_BYTES, joined } from './encoding.js'
+import { ByteReader, INTEGER_BYTES, joined } from './encoding.ts'
 
 /** A stream of byte chunks, such as a snapshot that is too large to hold in memory. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>

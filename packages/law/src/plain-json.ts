@@ -1,5 +1,5 @@
-import { decodeUtf8, digitsOf, encodeUtf8, encodeUtf8Into, SHORT_JSON_BYTES, writeDecimal } from './encoding.js'
-import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.js'
+import { decodeUtf8, digitsOf, encodeUtf8, encodeUtf8Into, SHORT_JSON_BYTES, writeDecimal } from './encoding.ts'
+import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.ts'
 
 /**
  * A fast JSON codec that works directly on bytes. Operations, questions and answers are small objects. For those, the

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { bytesOf } from '../../../testing/law/helpers.js'
-import { encodeAsking, encodeAttached, isAttachedForm, parseAttached } from '../src/attached-texts.js'
+import { bytesOf } from '../../../testing/law/helpers.ts'
+import { encodeAsking, encodeAttached, isAttachedForm, parseAttached } from '../src/attached-texts.ts'
 import {
   ATTACHED_LEVEL,
   asPlainJson,
@@ -20,7 +20,7 @@ import {
   putBody,
   readOperation,
   transactBody,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 function lawAt(level: number): KeyValueLaw {
   const law = new KeyValueLaw()

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../testing/law/helpers.js'
+import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../testing/law/helpers.ts'
 import {
   casBody,
   decreeJson,
@@ -19,7 +19,7 @@ import {
   stealBody,
   transactBody,
   unlockBody,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 const json = (decree: Uint8Array, law = 'key-value') => JSON.stringify(decreeJson(decree, law))
 

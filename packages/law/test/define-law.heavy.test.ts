@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
-import { Bank } from '../../../testing/law/bank.js'
-import { bytesOf, jsonOf, textOf } from '../../../testing/law/helpers.js'
-import { joined } from '../src/encoding.js'
-import { callBody, defineLaw, type Law, limitBody, putBody, Refused, type State } from '../src/index.js'
+import { Bank } from '../../../testing/law/bank.ts'
+import { bytesOf, jsonOf, textOf } from '../../../testing/law/helpers.ts'
+import { joined } from '../src/encoding.ts'
+import { callBody, defineLaw, type Law, limitBody, putBody, Refused, type State } from '../src/index.ts'
 
 const MIB = 2 ** 20
 type Work = (state: State) => unknown
@@ -78,7 +78,7 @@ describe('a command that throws changes nothing and stops nobody', () => {
     expect(failed(throwing(new Refused('no')))).toEqual({ error: 'refused', why: 'no' })
     expect(failed(throwing(new Refused('n'.repeat(3 * MIB))))).toEqual({ error: 'refused', why: 'n'.repeat(1_000) })
     await jest.isolateModulesAsync(async () => {
-      const other = await import('../src/index.js')
+      const other = await import('../src/index.ts')
       expect(other.Refused).not.toBe(Refused)
       expect(failed(throwing(new other.Refused('no')))).toEqual({ error: 'refused', why: 'no' })
     })

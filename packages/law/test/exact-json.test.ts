@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm'
-import { exactJson, InexactJson } from '../src/exact-json.js'
+import { exactJson, InexactJson } from '../src/exact-json.ts'
 
 const circle: { list: unknown[] } = { list: [] }
 circle.list.push(circle)

@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, opening, petition } from '../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, opening, petition } from '../../../testing/law/helpers.ts'
 import {
   type DecreeOutcome,
   ENTRY_BYTES,
@@ -13,7 +13,7 @@ import {
   readLimitAnswer,
   readPutAnswer,
   SESSION_ID_MIN,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 // Some cases need about 10 s of a processor.
 jest.setTimeout(120_000)

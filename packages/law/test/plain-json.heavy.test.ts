@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
-import { bytesOf } from '../../../testing/law/helpers.js'
-import { anyCharacter } from '../../../testing/property-tests.js'
-import { isCostlyJson } from '../src/encoding.js'
-import { encodeJson, readPlainJson } from '../src/plain-json.js'
+import { bytesOf } from '../../../testing/law/helpers.ts'
+import { anyCharacter } from '../../../testing/property-tests.ts'
+import { isCostlyJson } from '../src/encoding.ts'
+import { encodeJson, readPlainJson } from '../src/plain-json.ts'
 
 const strictly = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -1,4 +1,4 @@
-import { ownBytesJson, withoutControls } from '../src/index.js'
+import { ownBytesJson, withoutControls } from '../src/index.ts'
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at)
 const BIDIRECTIONAL = [0x61c, 0x200e, 0x200f, ...range(0x202a, 0x202e), ...range(0x2066, 0x2069)]

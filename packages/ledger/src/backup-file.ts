@@ -12,7 +12,7 @@ import {
   nullIfMalformed,
   parseJson,
   writeFrame,
-} from './file/checksummed-frame.js'
+} from './file/checksummed-frame.ts'
 
 /**
  * The file that `parliament backup` writes: `PAXONBAK`, a frame with a JSON header, and the snapshot's bytes. The

@@ -28,8 +28,8 @@
  * - docs/internals/WATCHES.md, "The history", for the change records in `Ledger.notes`.
  */
 
-export * from './backup-file.js'
-export { type Cause, causeOf } from './cause.js'
+export * from './backup-file.ts'
+export { type Cause, causeOf } from './cause.ts'
 export {
   asErrno,
   type Disk,
@@ -42,19 +42,19 @@ export {
   readSkippingBadSectors,
   writeAll,
   writeText,
-} from './disk/disk.js'
-export { IGNORE_FILE, isKeptOutOfGit, keepOutOfGit } from './disk/keep-out-of-git.js'
-export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-lock.js'
-export * from './disk/node-disk.js'
-export * from './disk/simulated-disk.js'
-export type { FileLedger } from './file/file-ledger.js'
-export { BLOCK_BYTES, layoutOf, readHeader } from './file/page.js'
-export * from './ledger.js'
-export { archivesIn } from './opening/archives.js'
-export * from './opening/open-ledger.js'
-export type { LedgerFolders } from './opening/opening-cases.js'
-export { readBack } from './opening/read-back.js'
-export * from './opening/read-ledger.js'
-export * from './predecessors.js'
-export type { NotedLaw } from './snapshots/file-notes.js'
-export type { SnapshotInfo, SnapshotStore, SnapshotWriter } from './snapshots/snapshot-store.js'
+} from './disk/disk.ts'
+export { IGNORE_FILE, isKeptOutOfGit, keepOutOfGit } from './disk/keep-out-of-git.ts'
+export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-lock.ts'
+export * from './disk/node-disk.ts'
+export * from './disk/simulated-disk.ts'
+export type { FileLedger } from './file/file-ledger.ts'
+export { BLOCK_BYTES, layoutOf, readHeader } from './file/page.ts'
+export * from './ledger.ts'
+export { archivesIn } from './opening/archives.ts'
+export * from './opening/open-ledger.ts'
+export type { LedgerFolders } from './opening/opening-cases.ts'
+export { readBack } from './opening/read-back.ts'
+export * from './opening/read-ledger.ts'
+export * from './predecessors.ts'
+export type { NotedLaw } from './snapshots/file-notes.ts'
+export type { SnapshotInfo, SnapshotStore, SnapshotWriter } from './snapshots/snapshot-store.ts'

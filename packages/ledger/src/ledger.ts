@@ -1,7 +1,7 @@
 import type { Ballot, Decree, DurableState, Identity, LedgerRecord, Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import type { FileNotes } from './snapshots/file-notes.js'
-import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.js'
+import type { FileNotes } from './snapshots/file-notes.ts'
+import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.ts'
 
 /** The condition in which `openLedger` found the ledger. docs/internals/LEDGER.md has a table of these cases. */
 export type OpeningCase = 'new' | 'whole' | 'torn' | 'damaged, restated' | 'in doubt'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { type Disk, finished, isFileError, writeText } from './disk/disk.js'
+import { type Disk, finished, isFileError, writeText } from './disk/disk.ts'
 
 // The parliaments that a priest's parliament has replaced, by `refound` or `adopt`. Their priests must stop if they
 // return. The file has one id in each line: first that of the parliament itself, since a folder may be used for another

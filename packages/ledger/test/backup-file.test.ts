@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { nameOf } from '@paxon/synod'
-import { BackupCheck, type BackupHead, backupStart } from '../src/index.js'
-import { bytesOf } from './kit.js'
+import { BackupCheck, type BackupHead, backupStart } from '../src/index.ts'
+import { bytesOf } from './kit.ts'
 
 const snapshot = bytesOf('a state of some bytes')
 const head: BackupHead = {

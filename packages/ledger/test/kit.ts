@@ -12,7 +12,7 @@ import {
   type Run,
   replacesEntry,
 } from '@paxon/synod'
-import { chanceOf } from '../../../testing/chance.js'
+import { chanceOf } from '../../../testing/chance.ts'
 import {
   type BlockFate,
   type Ledger,
@@ -22,7 +22,7 @@ import {
   SimulatedDisk,
   type SnapshotInfo,
   type SnapshotWriter,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 /** What the tests of this package share. */
 

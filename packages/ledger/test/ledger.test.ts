@@ -1,9 +1,9 @@
 import fs from 'node:fs'
 import { birthOf, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
-import { chanceOf } from '../../../testing/chance.js'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
-import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.ts'
+import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.ts'
 
 const later = (call: () => void): void => {
   setImmediate(call)

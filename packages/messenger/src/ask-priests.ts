@@ -12,8 +12,8 @@ import {
   tryDecode,
   versionRefusalText,
 } from '@paxon/wire'
-import type { Clock } from './clocks.js'
-import type { DialFailure, Network } from './network.js'
+import type { Clock } from './clocks.ts'
+import type { DialFailure, Network } from './network.ts'
 
 // What is needed to query individual priests, each over its own connection. Such queries need no majority.
 

@@ -1,12 +1,12 @@
 /** The browser entry point, selected by the `browser` condition in package.json. It must not import Node modules. */
 import { type ClientWords, optionChecks } from '@paxon/wire'
-import type { Clock } from './clocks.js'
-import type { Network } from './network.js'
-import type { TlsTrust } from './tls/option-types.js'
+import type { Clock } from './clocks.ts'
+import type { Network } from './network.ts'
+import type { TlsTrust } from './tls/option-types.ts'
 
-export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
-export * from './common.js'
-export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
+export { BrowserNetwork as WebSocketNetwork } from './browser/network.ts'
+export * from './common.ts'
+export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.ts'
 
 /**
  * Does nothing: browsers have no `process.emitWarning`, and this package does not write to the console.

@@ -1,5 +1,5 @@
-import { type EventLoop, eventLoop } from './event-loop.js'
-import { realTime, type Time } from './real-time.js'
+import { type EventLoop, eventLoop } from './event-loop.ts'
+import { realTime, type Time } from './real-time.ts'
 
 /**
  * Time and timers. Everything that needs them is given a clock: the system's, a simulated one, or one that a test

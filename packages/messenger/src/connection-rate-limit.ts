@@ -1,4 +1,4 @@
-import type { Clock } from './clocks.js'
+import type { Clock } from './clocks.ts'
 
 /** A token bucket's parameters: the burst size (`atOnce`) and the refill rate. */
 interface Rate {

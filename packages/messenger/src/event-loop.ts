@@ -1,4 +1,4 @@
-import { atLoad } from './real-time.js'
+import { atLoad } from './real-time.ts'
 
 /** Keeps a chain of immediately settling promises from starving timers and sockets. */
 export interface EventLoop {

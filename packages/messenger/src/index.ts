@@ -29,13 +29,13 @@
  * This file is the entry point for Node, and browser.ts the one for browsers. It must only re-export, since a bundle
  * that needed code from it would include every module listed here.
  */
-export type { DiagnosticsChannel, Trusting } from './browser.js'
-export * from './common.js'
-export * from './node-platform.js'
-export { thisProgram } from './this-program.js'
-export { KeyMismatchError } from './tls/certificate-checks.js'
-export { cleanCertificates, cleanPrivateKey } from './tls/clean-pem.js'
-export { TlsNetwork } from './tls/network.js'
-export { tryCertificates } from './tls/try-certificates.js'
-export { slowLookupText } from './websocket/name-lookup.js'
-export { WebSocketNetwork } from './websocket/network.js'
+export type { DiagnosticsChannel, Trusting } from './browser.ts'
+export * from './common.ts'
+export * from './node-platform.ts'
+export { thisProgram } from './this-program.ts'
+export { KeyMismatchError } from './tls/certificate-checks.ts'
+export { cleanCertificates, cleanPrivateKey } from './tls/clean-pem.ts'
+export { TlsNetwork } from './tls/network.ts'
+export { tryCertificates } from './tls/try-certificates.ts'
+export { slowLookupText } from './websocket/name-lookup.ts'
+export { WebSocketNetwork } from './websocket/network.ts'

@@ -1,4 +1,4 @@
-import type { Clock } from './clocks.js'
+import type { Clock } from './clocks.ts'
 
 export interface LogRule {
   /**

@@ -1,5 +1,5 @@
-import type { HttpService } from './http-service.js'
-import type { ListenTls } from './tls/option-types.js'
+import type { HttpService } from './http-service.ts'
+import type { ListenTls } from './tls/option-types.ts'
 
 /** One frame, in parts that need not be joined before it is sent. */
 export type FrameParts = readonly Uint8Array[]

@@ -3,10 +3,10 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
 import { doorKeyText, optionChecks } from '@paxon/wire'
-import type { asyncStorage as browserStorage, DiagnosticsChannel, Trusting } from './browser.js'
-import { isTimeFrozen } from './real-time.js'
-import { type Mac, type Secret, secretText } from './secret/proofs.js'
-import { onlyTrust, TlsNetwork } from './tls/network.js'
+import type { asyncStorage as browserStorage, DiagnosticsChannel, Trusting } from './browser.ts'
+import { isTimeFrozen } from './real-time.ts'
+import { type Mac, type Secret, secretText } from './secret/proofs.ts'
+import { onlyTrust, TlsNetwork } from './tls/network.ts'
 
 /** @internal */
 export const trusting: Trusting = (inner, trust, clock) => new TlsNetwork(inner, onlyTrust(trust), { clock })

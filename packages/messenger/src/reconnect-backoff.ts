@@ -1,5 +1,5 @@
-import type { Clock } from './clocks.js'
-import type { Connection, DialFailure, DialOptions, Network } from './network.js'
+import type { Clock } from './clocks.ts'
+import type { Connection, DialFailure, DialOptions, Network } from './network.ts'
 
 export interface RedialerOptions {
   readonly network: Network

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import * as fc from 'fast-check'
-import { inTime } from '../../../testing/messenger/port.js'
-import { limitExchange, ManualClock, systemClock } from '../src/index.js'
-import { realTime } from '../src/real-time.js'
+import { inTime } from '../../../testing/messenger/port.ts'
+import { limitExchange, ManualClock, systemClock } from '../src/index.ts'
+import { realTime } from '../src/real-time.ts'
 
 describe('the system clock', () => {
   const fired = (ms: number) =>

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { connectToHost } from '../src/websocket/connect.js'
+import { connectToHost } from '../src/websocket/connect.ts'
 
 afterEach(() => Reflect.deleteProperty(globalThis, 'Deno'))
 

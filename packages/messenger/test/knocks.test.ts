@@ -1,6 +1,6 @@
-import { Knocks, knocksOfThisPage, type Page, type Violation } from '../src/browser/knocks.js'
-import { BrowserNetwork, type BrowserSocketClass } from '../src/browser/network.js'
-import { ManualClock } from '../src/clocks.js'
+import { Knocks, knocksOfThisPage, type Page, type Violation } from '../src/browser/knocks.ts'
+import { BrowserNetwork, type BrowserSocketClass } from '../src/browser/network.ts'
+import { ManualClock } from '../src/clocks.ts'
 
 const urlOf = (n: number) => `ws://127.0.0.1:${4701 + n}`
 const ALPHA = urlOf(0)

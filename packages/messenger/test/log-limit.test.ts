@@ -1,4 +1,4 @@
-import { LogLimit } from '../src/log-limit.js'
+import { LogLimit } from '../src/log-limit.ts'
 
 test('a key gets some lines at once, and then one in each pause, which counts the events since the last', () => {
   const limit = new LogLimit({ atOnce: 2, pauseMs: 10 })

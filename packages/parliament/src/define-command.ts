@@ -1,5 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Resolved, Settings } from './input/settings.js'
+import type { Resolved, Settings } from './input/settings.ts'
 
 /** The parsed command line that a command's `run` receives. */
 export interface Call<S extends Settings> extends Resolved<S> {

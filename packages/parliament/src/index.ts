@@ -36,14 +36,14 @@
  * - docs/internals/README.md: the vocabulary
  */
 
-import { COMMANDS, commandName } from './command-list.js'
-import { type Command, mostArguments, splitProgram } from './define-command.js'
-import { readPlainly } from './input/settings.js'
-import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
-import { runCommand } from './run-command.js'
-import { runningCommand } from './running-command.js'
+import { COMMANDS, commandName } from './command-list.ts'
+import { type Command, mostArguments, splitProgram } from './define-command.ts'
+import { readPlainly } from './input/settings.ts'
+import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.ts'
+import { runCommand } from './run-command.ts'
+import { runningCommand } from './running-command.ts'
 
-export { endProcess } from './output/print-and-exit-codes.js'
+export { endProcess } from './output/print-and-exit-codes.ts'
 
 /**
  * Runs a command line of `parliament`.
@@ -59,7 +59,7 @@ export async function run(argv: readonly string[]): Promise<number> {
       runningCommand.name = `parliament ${argv[0]}`
       return await runCommand(plain.command, plain.flags, plain.args, plain.program)
     }
-    const { runCommandLine } = await import('./command-line.js')
+    const { runCommandLine } = await import('./command-line.ts')
     return await runCommandLine(argv)
   } catch (error) {
     // Look for `--json` only before `--`; after it, the word is an ordinary argument.

@@ -1,6 +1,6 @@
 import { appendFileSync, writeSync } from 'node:fs'
 import { workerData } from 'node:worker_threads'
-import type { WatchdogData } from './stuck-calls.js'
+import type { WatchdogData } from './stuck-calls.ts'
 
 // The watchdog thread that stuck-calls.ts starts. It writes to the log directly, since the main thread may be stuck
 // forever.

@@ -1,10 +1,10 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Command } from './define-command.js'
-import { resolveSettings } from './input/settings.js'
-import { warn } from './output/print-and-exit-codes.js'
-import { runningCommand } from './running-command.js'
-import { reachingFlags } from './settings/reaching-flags.js'
-import { variableWarnings } from './settings/variables.js'
+import type { Command } from './define-command.ts'
+import { resolveSettings } from './input/settings.ts'
+import { warn } from './output/print-and-exit-codes.ts'
+import { runningCommand } from './running-command.ts'
+import { reachingFlags } from './settings/reaching-flags.ts'
+import { variableWarnings } from './settings/variables.ts'
 
 /**
  * Resolves the settings of a command, and runs it.
@@ -23,7 +23,7 @@ export async function runCommand(
   if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
   for (const warning of await variableWarnings(process.env, command.settings)) warn(warning)
   // Load the config reader only if there is a file, for faster startup.
-  const reader = file === undefined ? null : await import('./settings/config-file.js')
+  const reader = file === undefined ? null : await import('./settings/config-file.ts')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const sources = { flags, env: process.env, config }
   const needless = command.needless?.(args) ?? {}

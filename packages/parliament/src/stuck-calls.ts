@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { type DefinedLaw, observeCalls } from '@paxon/law'
-import { programPath } from './programs.js'
+import { programPath } from './programs.ts'
 
 export interface WatchdogData {
   /** Shared memory: the serial number of the running law call (0 if none), its index in `names`, and its decree. */

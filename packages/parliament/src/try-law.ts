@@ -2,7 +2,7 @@ import { writeSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { isDefinedLaw } from '@paxon/law'
 import { messageOf } from '@paxon/wire'
-import { lawFrom } from './settings/law-module.js'
+import { lawFrom } from './settings/law-module.ts'
 
 // The child process in which `checkLaw` loads a law. It writes its result to file descriptor 3, since the law may print
 // to stdout and stderr.

@@ -1,4 +1,4 @@
-import { accountCommands } from '../src/commands/account.js'
+import { accountCommands } from '../src/commands/account.ts'
 
 const [add] = accountCommands
 const prefixesIn = (...texts: string[]) => add?.settings.write?.read(texts)

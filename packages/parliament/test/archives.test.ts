@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LAST, THIS_BUILD } from '../../../testing/processes/releases.js'
-import { SINCE_BACKUPS } from './processes/released.js'
+import { SINCE_BACKUPS } from './processes/released.ts'
 
 test('chaos/released has the archives that tests open, and no others, since each clone carries them', () => {
   const archives = readdirSync(join(THIS_BUILD, 'chaos/released')).flatMap(

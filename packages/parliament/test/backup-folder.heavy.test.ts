@@ -1,10 +1,10 @@
 import fs, { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { eventually } from '../../../testing/eventually.js'
-import { Island } from '../../../testing/priest/island.js'
-import { addBackup, makeBackupFolder } from '../src/output/backup-folder.js'
+import { Island } from '../../../testing/priest/island.ts'
+import { addBackup, makeBackupFolder } from '../src/output/backup-folder.ts'
 
 /** Which files `backup --keep` keeps. */
 

@@ -4,12 +4,12 @@ import { restore } from '@paxon/god'
 import { encodeEnvelope } from '@paxon/law'
 import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { backupOf, beginningOf, LEASED } from '../../../testing/god/backups.js'
-import { howToStart } from '../src/charter/how-to-start.js'
-import { backup } from '../src/commands/backup.js'
-import { run } from '../src/index.js'
-import { runCommand } from '../src/run-command.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { backupOf, beginningOf, LEASED } from '../../../testing/god/backups.ts'
+import { howToStart } from '../src/charter/how-to-start.ts'
+import { backup } from '../src/commands/backup.ts'
+import { run } from '../src/index.ts'
+import { runCommand } from '../src/run-command.ts'
 
 let printed: string
 beforeEach(() => {

@@ -3,7 +3,7 @@ import { Citizen, type HistoryChange, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import * as fc from 'fast-check'
 import { eventually } from '../../../testing/eventually.js'
-import { parliament as runLine, workInTemporaryFolder } from './in-process.js'
+import { parliament as runLine, workInTemporaryFolder } from './in-process.ts'
 
 /** Each command that changes many keys, beside a second writer, a consumer and a quota, and then its undo line. */
 

@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import type { PriestAnswer } from '@paxon/messenger'
 import { type CharterUse, encodeClients, type LoadedCharter } from '@paxon/wire'
-import { legislator } from '../../../testing/wire/status.js'
-import { newAuthority } from '../src/charter/x509.js'
-import { findPriests } from '../src/charter-check/find-priests.js'
-import { readLocalCharter } from '../src/charter-check/local-charter.js'
-import { reportOn } from '../src/charter-check/report.js'
-import { reportText } from '../src/charter-check/report-text.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { newAuthority } from '../src/charter/x509.ts'
+import { findPriests } from '../src/charter-check/find-priests.ts'
+import { readLocalCharter } from '../src/charter-check/local-charter.ts'
+import { reportOn } from '../src/charter-check/report.ts'
+import { reportText } from '../src/charter-check/report-text.ts'
 
 // `parliament charter` with real files, and priests that have loaded them unless a scene says otherwise.
 

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ErrorCode, ParliamentError } from '@paxon/wire'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { COMMANDS } from '../src/command-list.js'
-import { absent } from '../src/commands/absent-and-present.js'
-import { status } from '../src/commands/status.js'
-import { up } from '../src/commands/up.js'
-import { runCommand } from '../src/run-command.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { COMMANDS } from '../src/command-list.ts'
+import { absent } from '../src/commands/absent-and-present.ts'
+import { status } from '../src/commands/status.ts'
+import { up } from '../src/commands/up.ts'
+import { runCommand } from '../src/run-command.ts'
 
-import { tryGodsInTurn } from '../src/settings/god.js'
-import { asCitizen } from '../src/settings/priests.js'
+import { tryGodsInTurn } from '../src/settings/god.ts'
+import { asCitizen } from '../src/settings/priests.ts'
 
 /** What the first inquiries come to, before they are answered. */
 const mockOutcomes: ErrorCode[] = []
@@ -22,12 +22,12 @@ const mockAsked: (string | null)[] = []
 let mockOnAsked = () => {}
 /** The events that were logged as warnings. */
 const mockWarned: string[] = []
-jest.mock('../src/output/logger.js', () => ({
-  ...jest.requireActual<object>('../src/output/logger.js'),
+jest.mock('../src/output/logger.ts', () => ({
+  ...jest.requireActual<object>('../src/output/logger.ts'),
   openStderrLog: async () => ({ warn: ({ event }: { event: string }) => mockWarned.push(event) }),
 }))
 // If jest's own stdout is a pipe, `up` would open it again and print past the spy.
-jest.mock('../src/output/own-pipe.js', () => ({ ownPipeStream: () => null }))
+jest.mock('../src/output/own-pipe.ts', () => ({ ownPipeStream: () => null }))
 jest.mock('@paxon/citizen', () => ({
   ...jest.requireActual<object>('@paxon/citizen'),
   Citizen: class {
@@ -64,8 +64,8 @@ jest.mock('@paxon/god', () => ({
     }
   },
 }))
-jest.mock('../src/survey/ask-all-priests.js', () => ({
-  ...jest.requireActual<object>('../src/survey/ask-all-priests.js'),
+jest.mock('../src/survey/ask-all-priests.ts', () => ({
+  ...jest.requireActual<object>('../src/survey/ask-all-priests.ts'),
   askStatus: async (_: string, parliament: string | null) => {
     mockAsked.push(parliament)
     mockOnAsked()

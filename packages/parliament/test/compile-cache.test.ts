@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { isName } from '@paxon/synod'
-import { privateFolder } from '../src/compile-cache.js'
+import { privateFolder } from '../src/compile-cache.ts'
 
 let parent: string
 let folder: string

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { KEY_BYTES_MAX } from '@paxon/law'
 import { TestParliament } from '@paxon/simulator'
-import { parliament as runLine, workInTemporaryFolder } from './in-process.js'
+import { parliament as runLine, workInTemporaryFolder } from './in-process.ts'
 
 /** `list --folders`, and the keys of a config file that a command takes only as flags. */
 

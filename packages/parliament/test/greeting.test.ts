@@ -1,4 +1,4 @@
-import { greet } from '../src/commands/greeting.js'
+import { greet } from '../src/commands/greeting.ts'
 
 const HEALTHY = { health: 'healthy', president: 'delta' } as const
 

@@ -1,4 +1,4 @@
-import { deadlineOf } from '../src/running/deadline.js'
+import { deadlineOf } from '../src/running/deadline.ts'
 
 // The times of `lock --ttl 10s`, whose command must be dead when the lease is 9.7 s old.
 const atAge = (ageMs: number) => deadlineOf(ageMs, 1_500, 9_700 - ageMs)

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { EventEmitter } from 'node:events'
 import { Writable } from 'node:stream'
-import { Guard } from '../src/running/guard.js'
+import { Guard } from '../src/running/guard.ts'
 
 jest.mock('node:child_process', () => ({ spawn: jest.fn() }))
 

@@ -12,7 +12,7 @@ import {
   type Problem,
   type Trial,
 } from '@paxon/wire'
-import { type StatusLine, untoldLine } from '../src/survey/ask-all-priests.js'
+import { type StatusLine, untoldLine } from '../src/survey/ask-all-priests.ts'
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)

@@ -1,9 +1,9 @@
 import type { Connection, DialFailure, Network } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, decodeRequests, encodeReplies } from '@paxon/wire'
-import { legislator } from '../../../testing/wire/status.js'
-import { countdown } from '../src/settings/shared-flags.js'
-import { accessWith } from '../src/survey/ask-all-priests.js'
-import { examine } from '../src/survey/examine.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { countdown } from '../src/settings/shared-flags.ts'
+import { accessWith } from '../src/survey/ask-all-priests.ts'
+import { examine } from '../src/survey/examine.ts'
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma']

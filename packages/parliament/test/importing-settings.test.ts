@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readEntries } from '../src/importing/read-entries.js'
+import { readEntries } from '../src/importing/read-entries.ts'
 
 /** Files of settings: YAML, what has no value, and what `import` says about formats. */
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import * as fc from 'fast-check'
-import { anyCharacter } from '../../../testing/property-tests.js'
-import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
-import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.js'
+import { anyCharacter } from '../../../testing/property-tests.ts'
+import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.ts'
+import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.ts'
 
 /** How `import` reads its files. */
 

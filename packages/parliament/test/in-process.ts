@@ -1,5 +1,5 @@
-import { temporaryFolder } from '../../../testing/folder.js'
-import { run } from '../src/index.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { run } from '../src/index.ts'
 
 export type Variables = Readonly<Record<string, string>>
 

@@ -1,4 +1,4 @@
-import { KnownKeys } from '../src/running/known-keys.js'
+import { KnownKeys } from '../src/running/known-keys.ts'
 
 test('the command of a watch runs for a later state only if it differs from what the command has seen', () => {
   const known = new KnownKeys()

@@ -1,5 +1,5 @@
 import { freePort } from '../../../testing/processes/machine.js'
-import { parliament, workInTemporaryFolder } from './in-process.js'
+import { parliament, workInTemporaryFolder } from './in-process.ts'
 
 workInTemporaryFolder()
 const { platform } = process

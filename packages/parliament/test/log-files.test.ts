@@ -13,9 +13,9 @@ import fs, {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { eventually } from '../../../testing/eventually.js'
-import { keptLines, newLines, Tail } from '../src/output/log-reader.js'
-import { LogWriter, plainOutlet, RollingFile, rolledPath, rolledPaths } from '../src/output/log-writer.js'
-import { openLog } from '../src/output/logger.js'
+import { keptLines, newLines, Tail } from '../src/output/log-reader.ts'
+import { LogWriter, plainOutlet, RollingFile, rolledPath, rolledPaths } from '../src/output/log-writer.ts'
+import { openLog } from '../src/output/logger.ts'
 
 let folder: string
 let path: string

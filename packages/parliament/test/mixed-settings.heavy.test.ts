@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { ParliamentError, readUrl } from '@paxon/wire'
-import { parliament, workInTemporaryFolder } from './in-process.js'
+import { parliament, workInTemporaryFolder } from './in-process.ts'
 
 // Commands for staging, in a shell that has the variables of production. None gets as far as a connection.
 

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { Citizen, type RollStatus } from '@paxon/citizen'
-import { RollIsland, seatsOf, watched } from '../../../testing/priest/roll-island.js'
-import { awaitVotes } from '../src/commands/newcomer-votes.js'
-import { parliament } from './in-process.js'
+import { RollIsland, seatsOf, watched } from '../../../testing/priest/roll-island.ts'
+import { awaitVotes } from '../src/commands/newcomer-votes.ts'
+import { parliament } from './in-process.ts'
 
 /** Replaces gamma by delta, which misses the decree that gives it the seat, and begins to wait for its vote. */
 async function replaced(leftMs = 600_000) {

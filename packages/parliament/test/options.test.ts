@@ -2,9 +2,9 @@ import { refound, restore, setPresence } from '@paxon/god'
 import { Priest } from '@paxon/priest'
 import { TestParliament } from '@paxon/simulator'
 import { TIMING } from '@paxon/synod'
-import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
-import { Island } from '../../../testing/priest/island.js'
-import { expectWarnings } from '../../../testing/warnings.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { expectWarnings } from '../../../testing/warnings.ts'
 
 /** The options of what `paxon` offers beside `Citizen`. */
 

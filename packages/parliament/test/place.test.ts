@@ -1,5 +1,5 @@
-import { foundersFrom } from '../src/charter/hosts.js'
-import { placeOf } from '../src/serving/place.js'
+import { foundersFrom } from '../src/charter/hosts.ts'
+import { placeOf } from '../src/serving/place.ts'
 
 const FOUNDERS = foundersFrom(['a.example.org', 'ab.example.org', '10.0.0.3', '10.0.0.4:4711', '10.0.0.4:4712'])
 const place = (host: string | undefined, name = 'elsewhere', addresses: string[] = []) => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { pino } from 'pino'
-import { God, Island, nodeEnvironment, Priest } from '../src/library.js'
+import { God, Island, nodeEnvironment, Priest } from '../src/library.ts'
 
 const secret = 'open Sesame, please'
 const dir = mkdtempSync(join(tmpdir(), 'paxon-printed-'))

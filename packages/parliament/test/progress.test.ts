@@ -1,5 +1,5 @@
-import { printNote } from '../src/output/print-and-exit-codes.js'
-import { Progress, withProgress } from '../src/output/progress.js'
+import { printNote } from '../src/output/print-and-exit-codes.ts'
+import { Progress, withProgress } from '../src/output/progress.ts'
 
 let written: string[]
 const { isTTY, columns } = process.stderr

@@ -3,8 +3,8 @@ import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { type ReadFiles, Reread } from '../src/reloading/reread.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { type ReadFiles, Reread } from '../src/reloading/reread.ts'
 
 let dir = ''
 let file = ''

@@ -1,6 +1,6 @@
-import { health } from '../src/commands/health.js'
-import { lock } from '../src/commands/lock.js'
-import { resolveSettings } from '../src/input/settings.js'
+import { health } from '../src/commands/health.ts'
+import { lock } from '../src/commands/lock.ts'
+import { resolveSettings } from '../src/input/settings.ts'
 
 const valuesOf = ({ settings }: typeof lock, flags: Record<string, string>, env = {}) =>
   resolveSettings(settings, { flags, env, config: null }).values

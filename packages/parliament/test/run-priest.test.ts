@@ -1,7 +1,7 @@
 import { Leftovers, Priest } from '@paxon/priest'
-import { Bank } from '../../../testing/law/bank.js'
-import { TwistedLaw } from '../../../testing/priest/twisted-law.js'
-import { runPriest } from '../src/commands/priest.js'
+import { Bank } from '../../../testing/law/bank.ts'
+import { TwistedLaw } from '../../../testing/priest/twisted-law.ts'
+import { runPriest } from '../src/commands/priest.ts'
 
 afterEach(() => jest.restoreAllMocks())
 

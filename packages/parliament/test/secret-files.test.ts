@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { readSecrets } from '../src/reloading/secrets.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { readSecrets } from '../src/reloading/secrets.ts'
 
 const sesame = (name: string) => `open sesame for ${name}`
 const BILLING = { secretFiles: ['billing.secret'], read: ['cfg/'], write: ['billing/'] }

@@ -2,11 +2,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { isLoopback } from '@paxon/messenger'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { list as listCommand } from '../src/commands/list.js'
-import { run } from '../src/index.js'
-import { secretFrom } from '../src/input/secret-file.js'
-import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/input/settings.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { list as listCommand } from '../src/commands/list.ts'
+import { run } from '../src/index.ts'
+import { secretFrom } from '../src/input/secret-file.ts'
+import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/input/settings.ts'
 import {
   duration,
   hostPort,
@@ -19,8 +19,8 @@ import {
   url,
   urls,
   wholeNumber,
-} from '../src/input/value-parsers.js'
-import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
+} from '../src/input/value-parsers.ts'
+import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.ts'
 
 const settings = {
   listen: value('where', (text) => text.toUpperCase(), { env: 'PARLIAMENT_LISTEN', default: 'NOWHERE' }),

@@ -1,4 +1,4 @@
-import { helperFlags, onSignals, REPEAT_MS } from '../src/signals.js'
+import { helperFlags, onSignals, REPEAT_MS } from '../src/signals.ts'
 
 const listeners = () => process.listenerCount('SIGINT') + process.listenerCount('SIGTERM')
 

@@ -1,10 +1,10 @@
 import { nameOf } from '@paxon/synod'
 import { standingOf } from '@paxon/wire'
-import { legislator } from '../../../testing/wire/status.js'
-import { wantsColours } from '../src/output/print-and-exit-codes.js'
-import type { PriestAddresses } from '../src/settings/priests.js'
-import { type StatusAnswer, type StatusLine, statusLines, untoldLine } from '../src/survey/ask-all-priests.js'
-import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/survey/status-table.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { wantsColours } from '../src/output/print-and-exit-codes.ts'
+import type { PriestAddresses } from '../src/settings/priests.ts'
+import { type StatusAnswer, type StatusLine, statusLines, untoldLine } from '../src/survey/ask-all-priests.ts'
+import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/survey/status-table.ts'
 
 const PRESENT: StatusLine = {
   name: nameOf('alpha'),

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DemoEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { ballotText, decreeText } from '@paxon/synod'
-import { colouredNames } from '../src/output/colours.js'
-import { isDetail } from '../src/output/log-format.js'
-import { prettyLines } from '../src/output/logger.js'
-import { colouredAudit, shortStory, spacedStory } from '../src/output/story-lines.js'
+import { colouredNames } from '../src/output/colours.ts'
+import { isDetail } from '../src/output/log-format.ts'
+import { prettyLines } from '../src/output/logger.ts'
+import { colouredAudit, shortStory, spacedStory } from '../src/output/story-lines.ts'
 
 const events: StoryEvent[] = []
 tellStory({

@@ -1,4 +1,4 @@
-import { type Introduction, type NamedAddress, Survey } from '../src/survey/survey.js'
+import { type Introduction, type NamedAddress, Survey } from '../src/survey/survey.ts'
 
 const priest = (name: string, named: readonly NamedAddress[], parliament = 'p'): Introduction => ({
   name,

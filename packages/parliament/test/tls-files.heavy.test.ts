@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as messenger from '@paxon/messenger'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { Authority, type Issued } from '../../../testing/messenger/authority.js'
-import { tlsFilesFrom, warningsOnStderr } from '../src/reloading/certificates.js'
+import { temporaryFolder } from '../../../testing/folder.ts'
+import { Authority, type Issued } from '../../../testing/messenger/authority.ts'
+import { tlsFilesFrom, warningsOnStderr } from '../src/reloading/certificates.ts'
 
 jest.mock('@paxon/messenger', () => {
   const actual = jest.requireActual<typeof messenger>('@paxon/messenger')

@@ -1,4 +1,4 @@
-import type { Environment } from './environment.js'
+import type { Environment } from './environment.ts'
 
 /** Heap budgeted for each citizen connection. An idle one uses less than a tenth. */
 const HEAP_BYTES_OF_CONNECTION = 128 * 1024

@@ -1,6 +1,6 @@
 import { DISK_RESERVE_BYTES, type Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Log } from './logging/log.js'
+import type { Log } from './logging/log.ts'
 
 /** How often the free space of the disk is read, ms. */
 const DISK_CHECK_MS = 500

@@ -5,7 +5,7 @@ import { getHeapStatistics } from 'node:v8'
 import { resourceLimits } from 'node:worker_threads'
 import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
-import { oldGenerationBytes } from './old-generation.js'
+import { oldGenerationBytes } from './old-generation.ts'
 
 /** A priest's access to the outside world. The simulator provides its own. */
 export interface Environment {

@@ -1,8 +1,8 @@
 import type { AccountRights } from '@paxon/law'
 import type { Clock, HttpService, Network, ProvedSecret } from '@paxon/messenger'
 import type { ParliamentError } from '@paxon/wire'
-import type { ClientRecord } from './requests/client-record.js'
-import type { Here } from './requests/in-process.js'
+import type { ClientRecord } from './requests/client-record.ts'
+import type { Here } from './requests/in-process.ts'
 
 /**
  * The interfaces between a priest and its HTTP endpoint ("door"). The endpoint is a client of the priest, so it lives

@@ -26,29 +26,29 @@
  * - docs/internals/STORE.md and docs/internals/WATCHES.md: the built-in key-value store.
  */
 
-export { DIGESTS, FORWARDED_REPLIES } from './carrier.js'
-export { type Environment, nodeEnvironment } from './environment.js'
-export * from './god/god-link.js'
-export type { Bearer, CallerRecord, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
-export { LAST_ANSWERS_FILE } from './law/digest-file.js'
-export { type Leftover, Leftovers } from './law/leftovers.js'
-export * from './logging/log.js'
-export * from './loop.js'
-export type { BookFile } from './messagebook/book-file.js'
-export type { BookForm } from './messagebook/decree-texts.js'
-export * from './priest.js'
+export { DIGESTS, FORWARDED_REPLIES } from './carrier.ts'
+export { type Environment, nodeEnvironment } from './environment.ts'
+export * from './god/god-link.ts'
+export type { Bearer, CallerRecord, HttpCounts, HttpDoor, HttpHost } from './http-host.ts'
+export { LAST_ANSWERS_FILE } from './law/digest-file.ts'
+export { type Leftover, Leftovers } from './law/leftovers.ts'
+export * from './logging/log.ts'
+export * from './loop.ts'
+export type { BookFile } from './messagebook/book-file.ts'
+export type { BookForm } from './messagebook/decree-texts.ts'
+export * from './priest.ts'
 export {
   HOLD_ADVICE,
   lawObjection,
   OPTIONS as PRIEST_OPTIONS,
   type OwnGod,
   type PriestOptions,
-} from './priest-options.js'
-export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
-export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
-export type { Here } from './requests/in-process.js'
-export { digestOf as rightsDigestOf } from './rights/access.js'
-export { LIMITED_PART, LimitedRoom, type RoomSize } from './rights/limited-room.js'
+} from './priest-options.ts'
+export { REQUEST_LIMITS, type RequestLimits } from './request-limits.ts'
+export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.ts'
+export type { Here } from './requests/in-process.ts'
+export { digestOf as rightsDigestOf } from './rights/access.ts'
+export { LIMITED_PART, LimitedRoom, type RoomSize } from './rights/limited-room.ts'
 export {
   ACCEPTED_SECRETS_MAX,
   checkSecrets,
@@ -56,7 +56,7 @@ export {
   entriesIn,
   type RightsEntry,
   type Secrets,
-} from './rights/secrets.js'
+} from './rights/secrets.ts'
 export {
   EXIT_INVARIANT,
   EXIT_LEDGER,
@@ -66,4 +66,4 @@ export {
   StoppedBeforeError,
   type StoppedNote,
   stoppedFile,
-} from './stopping.js'
+} from './stopping.ts'

@@ -1,8 +1,8 @@
 import { type Door, type HttpAnswer, type HttpService, type Listener, type Network, withTls } from '@paxon/messenger'
 import type { Address, Name } from '@paxon/synod'
 import { CLOSE, HELLO_BYTES_MAX, hideCredentials, isAddress, ParliamentError } from '@paxon/wire'
-import type { PriestOptions } from './priest-options.js'
-import { answerHealth, type Health } from './status-and-ready.js'
+import type { PriestOptions } from './priest-options.ts'
+import { answerHealth, type Health } from './status-and-ready.ts'
 
 export interface PriestListenerOptions {
   readonly me: Name

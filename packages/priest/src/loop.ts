@@ -18,9 +18,9 @@ import type {
   Transit,
 } from '@paxon/synod'
 import { invariant, isOnItsWay } from '@paxon/synod'
-import { ApplyQueue } from './law/apply-queue.js'
-import { rollChangeBy } from './law/roll-conversions.js'
-import type { Messagebook } from './messagebook/messagebook.js'
+import { ApplyQueue } from './law/apply-queue.ts'
+import { rollChangeBy } from './law/roll-conversions.ts'
+import type { Messagebook } from './messagebook/messagebook.ts'
 
 /** The part of the messenger that the loop uses. */
 export interface PeerSender {

@@ -1,5 +1,5 @@
-import type { Environment } from './environment.js'
-import type { Log } from './logging/log.js'
+import type { Environment } from './environment.ts'
+import type { Log } from './logging/log.ts'
 
 const MIB = 2 ** 20
 /** The memory that Node, the code and buffers need outside the heap. */

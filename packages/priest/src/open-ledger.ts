@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
 import { birthOf, isWantedAgain, type Name, whyText } from '@paxon/synod'
-import type { Environment } from './environment.js'
-import type { Log } from './logging/log.js'
-import type { PriestOptions } from './priest-options.js'
+import type { Environment } from './environment.ts'
+import type { Log } from './logging/log.ts'
+import type { PriestOptions } from './priest-options.ts'
 
 /** Logs in which state the ledger was, and what was repaired. */
 export function logOpened(log: Log, opened: Opened, port: number): void {

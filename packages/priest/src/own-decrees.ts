@@ -1,7 +1,7 @@
 import { type BallotNumber, type DateNote, type Envelope, encodeDated } from '@paxon/law'
 import { type Ballot, compareBallots, type LegislatorCore, type Tag } from '@paxon/synod'
-import type { LawKeeper } from './law/law-keeper.js'
-import type { PriestLoop } from './loop.js'
+import type { LawKeeper } from './law/law-keeper.ts'
+import type { PriestLoop } from './loop.ts'
 
 /** The component that requested an internal decree. Its callbacks report what the core did with the decree. */
 export interface Proposer {

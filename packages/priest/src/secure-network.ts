@@ -1,9 +1,9 @@
 import { AuthenticatedNetwork, isLoopback, nodeMac, TlsNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Environment } from './environment.js'
-import { advertised } from './listener.js'
-import type { Log } from './logging/log.js'
-import type { PriestOptions } from './priest-options.js'
+import type { Environment } from './environment.ts'
+import { advertised } from './listener.ts'
+import type { Log } from './logging/log.ts'
+import type { PriestOptions } from './priest-options.ts'
 
 /** The network of the environment, with the priest's certificates. @throws ParliamentError if they cannot be used */
 export function tlsNetworkOf({ network, clock }: Environment, options: PriestOptions, log: Log): TlsNetwork {

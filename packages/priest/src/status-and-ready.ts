@@ -1,10 +1,10 @@
 import { type KeyValueLaw, LIVE_LEVEL } from '@paxon/law'
 import { ballotJson, type LegislatorCore, legislatorText, type Name } from '@paxon/synod'
 import { type PriestStatus, RELEASE } from '@paxon/wire'
-import type { Environment } from './environment.js'
-import { belowLiveLevel } from './law/level-refusal.js'
-import { explained } from './law/verdict.js'
-import type { Member } from './member.js'
+import type { Environment } from './environment.ts'
+import { belowLiveLevel } from './law/level-refusal.ts'
+import { explained } from './law/verdict.ts'
+import type { Member } from './member.ts'
 
 export interface StatusFacts {
   readonly name: Name

@@ -1,8 +1,8 @@
 import type { Messenger, Network } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { LoadedCharter } from '@paxon/wire'
-import type { GodClient } from './god/god-client.js'
-import type { Member } from './member.js'
+import type { GodClient } from './god/god-client.ts'
+import type { Member } from './member.ts'
 
 // The addresses of other priests that a priest gives to its clients.
 

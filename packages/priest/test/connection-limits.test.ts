@@ -1,4 +1,4 @@
-import { connectionLimitsOf } from '../src/connection-limits.js'
+import { connectionLimitsOf } from '../src/connection-limits.ts'
 
 test.each([
   { heapMiB: 64, files: 1_048_576, citizens: 1_024, http: 1_024 },

@@ -1,7 +1,7 @@
 import { LATEST_LEVEL } from '@paxon/law'
 import { BLOCK_BYTES, layoutOf, readLedger, type SimulatedDisk } from '@paxon/ledger'
-import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
-import { Island } from '../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
+import { Island } from '../../../testing/priest/island.ts'
 
 test('one damaged batch in an old page: exactly the decrees in it are learnt again, and none of those in later pages', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

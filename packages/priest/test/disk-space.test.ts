@@ -1,4 +1,4 @@
-import { DiskSpace } from '../src/disk-space.js'
+import { DiskSpace } from '../src/disk-space.ts'
 
 test.each([
   ['is known before the first tick', 900, 5_000],

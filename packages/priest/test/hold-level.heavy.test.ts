@@ -1,7 +1,7 @@
 import { LATEST_LEVEL } from '@paxon/law'
-import type { Host, HostOptions } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
-import { Priest } from '../src/index.js'
+import type { Host, HostOptions } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { Priest } from '../src/index.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const OLD = { latestLevel: LATEST_LEVEL - 1 }

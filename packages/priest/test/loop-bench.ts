@@ -13,12 +13,12 @@ import {
   nameOf,
   type Tag,
 } from '@paxon/synod'
-import type { BookForm } from '../src/index.js'
-import { type LoopListener, PriestLoop } from '../src/index.js'
-import { encodeReadmission } from '../src/law/roll-conversions.js'
-import { TICK_MS } from '../src/loop.js'
-import { Messagebook } from '../src/messagebook/messagebook.js'
-import { simulatedLedger } from './simulated-ledger.js'
+import type { BookForm } from '../src/index.ts'
+import { type LoopListener, PriestLoop } from '../src/index.ts'
+import { encodeReadmission } from '../src/law/roll-conversions.ts'
+import { TICK_MS } from '../src/loop.ts'
+import { Messagebook } from '../src/messagebook/messagebook.ts'
+import { simulatedLedger } from './simulated-ledger.ts'
 
 const identity = (name: string, digit: string): Identity => ({
   name: nameOf(name),

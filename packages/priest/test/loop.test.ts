@@ -1,7 +1,7 @@
 import { OLIVE_DAY } from '@paxon/synod'
 import { decodePeerFrame, encodePeerFrame } from '@paxon/wire'
-import { TICK_MS } from '../src/index.js'
-import { ALPHA, BALLOT, BETA, Bench } from './loop-bench.js'
+import { TICK_MS } from '../src/index.ts'
+import { ALPHA, BALLOT, BETA, Bench } from './loop-bench.ts'
 
 test('a promise and a vote leave only after their sync, in the order in which they were made', () => {
   const bench = new Bench()

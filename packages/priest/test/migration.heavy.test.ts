@@ -1,9 +1,9 @@
 import { decodeEnvelope, getQuestion, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { readHeader, readLedger } from '@paxon/ledger'
-import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.js'
-import type { Host } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
-import { TestPeer } from '../../../testing/priest/test-peer.js'
+import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.ts'
+import type { Host } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { TestPeer } from '../../../testing/priest/test-peer.ts'
 
 /** A parliament whose feature level is too low to be served is raised first, by a majority. */
 

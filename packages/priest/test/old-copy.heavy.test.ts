@@ -1,10 +1,10 @@
 import { judgeHealth } from '@paxon/wire'
-import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
-import { FileLedger } from '../../../testing/internals.js'
-import { Island } from '../../../testing/priest/island.js'
-import { RollIsland } from '../../../testing/priest/roll-island.js'
-import { Member } from '../src/member.js'
-import { PeerProgress } from '../src/peer-progress.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
+import { FileLedger } from '../../../testing/internals.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { RollIsland } from '../../../testing/priest/roll-island.ts'
+import { Member } from '../src/member.ts'
+import { PeerProgress } from '../src/peer-progress.ts'
 
 /**
  * One follower's folder is copied, and one more write passes. The other follower is killed, and misses the next write.

@@ -1,4 +1,4 @@
-import { oldGenerationBytes } from '../src/old-generation.js'
+import { oldGenerationBytes } from '../src/old-generation.ts'
 
 const MIB = 2 ** 20
 

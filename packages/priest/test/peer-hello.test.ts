@@ -1,7 +1,7 @@
 import type { Opened } from '@paxon/ledger'
 import { birthOf, type Founding, nameOf } from '@paxon/synod'
 import { CLOSE, type PeerHello } from '@paxon/wire'
-import { checkPeerHello, KnownBatches, peerMetEvent } from '../src/peer-hello.js'
+import { checkPeerHello, KnownBatches, peerMetEvent } from '../src/peer-hello.ts'
 
 const SEATED = birthOf('a'.repeat(16))
 const OTHER = birthOf('b'.repeat(16))

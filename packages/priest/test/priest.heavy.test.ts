@@ -1,5 +1,5 @@
 import { KeyValueLaw, putBody } from '@paxon/law'
-import { Island } from '../../../testing/priest/island.js'
+import { Island } from '../../../testing/priest/island.ts'
 
 /** A priest that starts with megabytes of decrees to read or to fetch. */
 

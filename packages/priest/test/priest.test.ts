@@ -1,8 +1,8 @@
 import { KeyValueLaw } from '@paxon/law'
 import { LegislatorCore } from '@paxon/synod'
 import { CLOSE, ParliamentError } from '@paxon/wire'
-import { Island } from '../../../testing/priest/island.js'
-import { EXIT_INVARIANT, EXIT_LEDGER, Priest } from '../src/index.js'
+import { Island } from '../../../testing/priest/island.ts'
+import { EXIT_INVARIANT, EXIT_LEDGER, Priest } from '../src/index.ts'
 
 const codeOf = (end: unknown): string => (end instanceof ParliamentError ? `${end.code} ${end.outcome}` : String(end))
 

@@ -1,5 +1,5 @@
 import type { ParliamentError } from '@paxon/wire'
-import { Island } from '../../../testing/priest/island.js'
+import { Island } from '../../../testing/priest/island.ts'
 
 const codeOf = (waiting: Promise<void>): Promise<string> =>
   waiting.then(

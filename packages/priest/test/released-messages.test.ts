@@ -1,9 +1,9 @@
 import { LawExecutor } from '@paxon/law'
 import { birthOf, nameOf } from '@paxon/synod'
-import { Bank } from '../../../testing/law/bank.js'
-import { Confirmations } from '../src/law/confirmations.js'
-import type { DigestText } from '../src/law/digest-comparison.js'
-import { NO_TROUBLE, verdictOn } from '../src/law/verdict.js'
+import { Bank } from '../../../testing/law/bank.ts'
+import { Confirmations } from '../src/law/confirmations.ts'
+import type { DigestText } from '../src/law/digest-comparison.ts'
+import { NO_TROUBLE, verdictOn } from '../src/law/verdict.ts'
 
 test('the question for a confirmation and its answer keep the bytes of feature level 6', () => {
   const beta = { name: nameOf('beta'), incarnation: 1, birth: birthOf('b'.repeat(16)), weight: 1 }

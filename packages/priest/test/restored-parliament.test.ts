@@ -1,7 +1,7 @@
 import { getQuestion, putBody, readGetAnswer } from '@paxon/law'
 import { type CitizenReply, decodeSessionId } from '@paxon/wire'
-import { Island } from '../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../testing/priest/test-citizen.js'
+import { Island } from '../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../testing/priest/test-citizen.ts'
 
 /** The whole parliament is stopped, and each ledger put back from an older copy. */
 

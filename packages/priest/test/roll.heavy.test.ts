@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { Host } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
+import { Host } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
 
 function citizenOf(island: Island, name: string): Citizen {
   const { clock, chance, hub } = island

@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, TURN_MS, UNREAD_BYTES_MAX } from '../src/scheduler.js'
+import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, TURN_MS, UNREAD_BYTES_MAX } from '../src/scheduler.ts'
 
 interface Job {
   readonly client: { name: string; unreadBytes: number }

@@ -1,8 +1,8 @@
 import { AuthenticatedNetwork, MemoryNetwork, type Network, nodeMac } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
-import { PORT } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
-import { Priest } from '../src/index.js'
+import { PORT } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { Priest } from '../src/index.ts'
 
 const SECRET = 'open sesame, please'
 const OTHER = 'shut sesame, please'

@@ -1,4 +1,4 @@
-import { Island } from '../../../testing/priest/island.js'
+import { Island } from '../../../testing/priest/island.ts'
 
 test('a status tells a promise only once it is on disk', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma', 'delta', 'epsilon')

@@ -1,9 +1,9 @@
 import fs, { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Island } from '../../../testing/priest/island.js'
-import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.js'
-import { StoppedBeforeError, stoppedFile } from '../src/stopping.js'
+import { Island } from '../../../testing/priest/island.ts'
+import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.ts'
+import { StoppedBeforeError, stoppedFile } from '../src/stopping.ts'
 
 test('a priest that leaves while it opens a long ledger releases its folder at once', async () => {
   const island = new Island('alpha')

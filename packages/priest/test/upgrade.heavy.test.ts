@@ -8,8 +8,8 @@ import {
   SESSION_ID_MIN,
 } from '@paxon/law'
 import { decodeSessionId } from '@paxon/wire'
-import type { Host } from '../../../testing/priest/host.js'
-import { Island } from '../../../testing/priest/island.js'
+import type { Host } from '../../../testing/priest/host.ts'
+import { Island } from '../../../testing/priest/island.ts'
 
 /** The options of a priest that runs the release before this one. */
 const OLD = { latestLevel: LIVE_LEVEL } as const

@@ -1,13 +1,13 @@
 import { askPatiently, findOriginal } from '@paxon/god'
 import { type FolderCopy, SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
-import type { DepositionSite } from './deposition-phase.js'
-import { isLedgerFault } from './faults/ledger-faults.js'
-import type { Plan } from './faults/plan.js'
-import { awaited } from './restore-run.js'
-import { Chance } from './world/chance.js'
-import type { PriestHost, World } from './world/hosts.js'
-import { SimulatedProcess } from './world/process.js'
+import type { DepositionSite } from './deposition-phase.ts'
+import { isLedgerFault } from './faults/ledger-faults.ts'
+import type { Plan } from './faults/plan.ts'
+import { awaited } from './restore-run.ts'
+import { Chance } from './world/chance.ts'
+import type { PriestHost, World } from './world/hosts.ts'
+import { SimulatedProcess } from './world/process.ts'
 
 /** Whether a seed has an extra run in which machines are copied. A sole priest has no peer that could notice. */
 export const drawsCopies = ({ seed, priests }: Plan): boolean =>

@@ -1,7 +1,7 @@
-import type { CitizenPlan } from './faults/plan.js'
-import { Chance } from './world/chance.js'
-import type { SimulatedCitizen } from './world/citizens.js'
-import type { PriestHost, World } from './world/hosts.js'
+import type { CitizenPlan } from './faults/plan.ts'
+import { Chance } from './world/chance.ts'
+import type { SimulatedCitizen } from './world/citizens.ts'
+import type { PriestHost, World } from './world/hosts.ts'
 
 const KEY = 'deposed'
 /** The deadline of each call, and the longest wait for each step. */

@@ -1,8 +1,8 @@
-import { LastingFaults } from './faults/faults.js'
-import type { CitizenPlan, GrayPlan } from './faults/plan.js'
-import { Chance } from './world/chance.js'
-import type { SimulatedCitizen } from './world/citizens.js'
-import type { PriestHost, World } from './world/hosts.js'
+import { LastingFaults } from './faults/faults.ts'
+import type { CitizenPlan, GrayPlan } from './faults/plan.ts'
+import { Chance } from './world/chance.ts'
+import type { SimulatedCitizen } from './world/citizens.ts'
+import type { PriestHost, World } from './world/hosts.ts'
 
 /** After this long without a fault, all election timeouts are back to normal. */
 const CALM_MS = 33_000

@@ -30,10 +30,10 @@
  * - docs/internals/README.md: the vocabulary
  */
 
-export * from './browser.js'
-export { drawPlan } from './faults/draw-plan.js'
-export * from './faults/plan.js'
-export * from './many-seeds.js'
-export { type Ending, EXIT, failureText, type Outcome, outcomeJson, outcomeText, replayLine, Tally } from './outcome.js'
-export * from './run.js'
-export * from './testing/test-parliament.js'
+export * from './browser.ts'
+export { drawPlan } from './faults/draw-plan.ts'
+export * from './faults/plan.ts'
+export * from './many-seeds.ts'
+export { type Ending, EXIT, failureText, type Outcome, outcomeJson, outcomeText, replayLine, Tally } from './outcome.ts'
+export * from './run.ts'
+export * from './testing/test-parliament.ts'

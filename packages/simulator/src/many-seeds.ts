@@ -1,12 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { getPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { drawPlan } from './faults/draw-plan.js'
-import type { Plan } from './faults/plan.js'
-import type { Outcome } from './outcome.js'
-import { planOfDrill } from './programs/drill-plan.js'
-import { planOfPrograms } from './programs/plan.js'
-import type { RUNS } from './run.js'
+import { drawPlan } from './faults/draw-plan.ts'
+import type { Plan } from './faults/plan.ts'
+import type { Outcome } from './outcome.ts'
+import { planOfDrill } from './programs/drill-plan.ts'
+import { planOfPrograms } from './programs/plan.ts'
+import type { RUNS } from './run.ts'
 
 export interface ManyOptions {
   /** The first seed. */

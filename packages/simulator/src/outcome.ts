@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { Fault, Plan } from './faults/plan.js'
-import { RARE_CASES, type RareCase } from './rare-cases.js'
+import type { Fault, Plan } from './faults/plan.ts'
+import { RARE_CASES, type RareCase } from './rare-cases.ts'
 
 /** How a run ended, and the exit code of `simulate` for it. */
 export const EXIT = { clean: 0, wrong: 1, 'no progress': 4, crash: 5 } as const

@@ -1,4 +1,4 @@
-import { RUNS } from './run.js'
+import { RUNS } from './run.ts'
 
 /** The interval between progress reports to the parent process. */
 const PROGRESS_SECONDS = 1

@@ -14,16 +14,16 @@ import {
   type Seat,
 } from '@paxon/synod'
 import { type LawState, ParliamentError, type PriestStatus } from '@paxon/wire'
-import { legislator } from '../../../testing/wire/status.js'
-import { AgreementChecker, checkDigests, FoundingChecker } from '../src/checkers/agreement.js'
-import { AnswerChecker } from '../src/checkers/answers.js'
-import { DurabilityChecker, RollbackChecker } from '../src/checkers/durability.js'
-import { Messagebooks } from '../src/checkers/messagebooks.js'
-import { RollModel } from '../src/checkers/roll-model.js'
-import { checkIdentities, checkToldRolls, SeatChecker } from '../src/checkers/seats.js'
-import { Verdict } from '../src/outcome.js'
-import type { Call, Ended, Wish } from '../src/world/history.js'
-import { additionBody } from '../src/world/law.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { AgreementChecker, checkDigests, FoundingChecker } from '../src/checkers/agreement.ts'
+import { AnswerChecker } from '../src/checkers/answers.ts'
+import { DurabilityChecker, RollbackChecker } from '../src/checkers/durability.ts'
+import { Messagebooks } from '../src/checkers/messagebooks.ts'
+import { RollModel } from '../src/checkers/roll-model.ts'
+import { checkIdentities, checkToldRolls, SeatChecker } from '../src/checkers/seats.ts'
+import { Verdict } from '../src/outcome.ts'
+import type { Call, Ended, Wish } from '../src/world/history.ts'
+import { additionBody } from '../src/world/law.ts'
 
 const newVerdict = () => new Verdict(() => {})
 const text = (from: string): Decree => new TextEncoder().encode(from)

@@ -8,8 +8,8 @@ import {
   type Message,
   nameOf,
 } from '@paxon/synod'
-import { B1Checker, B3Checker, InvariantChecker } from '../src/checkers/conditions.js'
-import { Verdict } from '../src/outcome.js'
+import { B1Checker, B3Checker, InvariantChecker } from '../src/checkers/conditions.ts'
+import { Verdict } from '../src/outcome.ts'
 
 const seat = (name: string, digit: string): Identity => ({
   name: nameOf(name),

@@ -1,5 +1,5 @@
-import { CALLS, optionsOf } from './documented-calls.js'
-import { SIMULATED, WITHOUT_EFFECT } from './simulated-calls.js'
+import { CALLS, optionsOf } from './documented-calls.ts'
+import { SIMULATED, WITHOUT_EFFECT } from './simulated-calls.ts'
 
 const writes = [...CALLS.keys()].filter((call) => !WITHOUT_EFFECT.includes(call))
 const documented = new Set([...CALLS.keys(), ...writes.flatMap(optionsOf)])

@@ -1,4 +1,4 @@
-import { TestParliament } from '../src/index.js'
+import { TestParliament } from '../src/index.ts'
 
 afterEach(() => jest.useRealTimers())
 

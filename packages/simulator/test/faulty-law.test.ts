@@ -8,10 +8,10 @@ import {
   putBody,
   withTag,
 } from '@paxon/law'
-import { checkRepeats } from '../src/checkers/repeats.js'
-import { Verdict } from '../src/outcome.js'
-import { FaultyLaw } from '../src/world/faulty-law.js'
-import { History, type Reply } from '../src/world/history.js'
+import { checkRepeats } from '../src/checkers/repeats.ts'
+import { Verdict } from '../src/outcome.ts'
+import { FaultyLaw } from '../src/world/faulty-law.ts'
+import { History, type Reply } from '../src/world/history.ts'
 
 /** The law stores Xa in place of aa at decree 2, and rightly bb at decree 4. */
 function corruptedLaw() {

@@ -1,5 +1,5 @@
 import type { PriestStatus } from '@paxon/wire'
-import { LedgerCondition } from '../src/faults/ledger-damage.js'
+import { LedgerCondition } from '../src/faults/ledger-damage.ts'
 
 test('a lost snapshot counts against the tolerated faults until the law runs again', () => {
   const condition = new LedgerCondition()

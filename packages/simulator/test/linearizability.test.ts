@@ -1,6 +1,6 @@
 import { ParliamentError } from '@paxon/wire'
-import { keyIsLinearizable } from '../src/checkers/linearizability.js'
-import type { Call, Ended, Reply, Wish } from '../src/world/history.js'
+import { keyIsLinearizable } from '../src/checkers/linearizability.ts'
+import type { Call, Ended, Reply, Wish } from '../src/world/history.ts'
 
 const answered = (reply: Omit<Reply, 'decree'>): Ended => ({ kind: 'answered', reply: { decree: 0, ...reply } })
 const unknown: Ended = { kind: 'unknown', error: new ParliamentError('OUTCOME_UNKNOWN', 'no answer came') }

@@ -1,5 +1,5 @@
 import { SimulatedDisk } from '@paxon/ledger'
-import { LiveDamage, SECTOR_BYTES } from '../src/faults/live-damage.js'
+import { LiveDamage, SECTOR_BYTES } from '../src/faults/live-damage.ts'
 
 const FOLDER = 'ledger'
 const PAGE = '1.page'

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process'
 import { EventEmitter } from 'node:events'
 import { getPriority } from 'node:os'
-import { type Outcome, simulateMany } from '../src/index.js'
+import { type Outcome, simulateMany } from '../src/index.ts'
 
 jest.mock('node:child_process', () => ({ fork: jest.fn() }))
 jest.mock('node:os', () => ({ ...jest.requireActual('node:os'), getPriority: jest.fn() }))

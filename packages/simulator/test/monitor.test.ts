@@ -1,8 +1,8 @@
-import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
-import { Island } from '../../../testing/priest/island.js'
-import { Monitor } from '../src/checkers/monitor.js'
-import { Verdict } from '../src/outcome.js'
-import { Trace } from '../src/world/trace.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
+import { Island } from '../../../testing/priest/island.ts'
+import { Monitor } from '../src/checkers/monitor.ts'
+import { Verdict } from '../src/outcome.ts'
+import { Trace } from '../src/world/trace.ts'
 
 test('the checkers still know the decrees whose last copy was in a ledger that is harmed', async () => {
   const island = await Island.founded('alpha')

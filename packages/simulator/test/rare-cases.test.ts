@@ -1,4 +1,4 @@
-import { OfficeCases, type RareCase } from '../src/rare-cases.js'
+import { OfficeCases, type RareCase } from '../src/rare-cases.ts'
 
 test.each([
   ['stood, takes over, presides, resigned, stood', true, []],

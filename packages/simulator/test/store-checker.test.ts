@@ -1,7 +1,7 @@
 import { CHAINS_LEVEL, chainedTransaction, encodeEnvelope, putBody } from '@paxon/law'
-import { StoreChecker } from '../src/checkers/store.js'
-import { Timeline } from '../src/checkers/timeline.js'
-import { Verdict } from '../src/outcome.js'
+import { StoreChecker } from '../src/checkers/store.ts'
+import { Timeline } from '../src/checkers/timeline.ts'
+import { Verdict } from '../src/outcome.ts'
 
 const write = (seq: number, acked: number, body: Uint8Array) =>
   encodeEnvelope({ kind: 'decree', session: 1, seq, acked, time: 0, body })

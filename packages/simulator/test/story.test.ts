@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { storyText } from '../src/index.js'
-import { countEvents, SEVEN, textOf, told } from './told-story.js'
+import { storyText } from '../src/index.ts'
+import { countEvents, SEVEN, textOf, told } from './told-story.ts'
 
 /**
  * To update the file after a change of a text: `node bin/paxon.js synod --present 0.4 --seed 7

@@ -1,6 +1,6 @@
 import { KeyValueLaw, LATEST_LEVEL, leaseBody, lockBody, putBody } from '@paxon/law'
-import { CHAIN, FENCED, LOCK, SwitchChecker, valueFrom, type Which } from '../src/checkers/switches.js'
-import { Verdict } from '../src/outcome.js'
+import { CHAIN, FENCED, LOCK, SwitchChecker, valueFrom, type Which } from '../src/checkers/switches.ts'
+import { Verdict } from '../src/outcome.ts'
 
 function parliaments() {
   const verdict = new Verdict(() => {})

@@ -1,5 +1,5 @@
-import { drawPlan, type Outcome, Tally } from '../src/index.js'
-import { RARE_CASES } from '../src/rare-cases.js'
+import { drawPlan, type Outcome, Tally } from '../src/index.ts'
+import { RARE_CASES } from '../src/rare-cases.ts'
 
 const outcomeOf = (seed: number, reached: Outcome['reached']): Outcome => ({
   ...{ seed, reached, ending: 'clean', why: null, plan: drawPlan(seed), trace: '', lastLines: [], faults: {} },

@@ -1,4 +1,4 @@
-import { type StoryEvent, type StoryOptions, storyText, tellStory } from '../src/index.js'
+import { type StoryEvent, type StoryOptions, storyText, tellStory } from '../src/index.ts'
 
 type Settings = Omit<StoryOptions, 'tell'>
 

@@ -1,8 +1,8 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { deleteBody, encodeEnvelope, LATEST_LEVEL, putBody } from '@paxon/law'
-import { HistoryChecker } from '../src/checkers/history.js'
-import { checkWatches } from '../src/checkers/watches.js'
-import { Verdict } from '../src/outcome.js'
+import { HistoryChecker } from '../src/checkers/history.ts'
+import { checkWatches } from '../src/checkers/watches.ts'
+import { Verdict } from '../src/outcome.ts'
 
 /** Decree 1 opens the session, 2 to 5 write, 6 saves a snapshot. */
 const petition = (seq: number, body: Uint8Array) =>

@@ -1,10 +1,10 @@
-import { Chance } from '../src/world/chance.js'
-import { DiskLatency } from '../src/world/disks.js'
-import { LargeValues, tokenOfValue, valueOfToken } from '../src/world/law.js'
-import { Links } from '../src/world/link-delays.js'
-import { SimulatedProcess } from '../src/world/process.js'
-import { forbidRealTime, Scheduler } from '../src/world/scheduler.js'
-import { Trace } from '../src/world/trace.js'
+import { Chance } from '../src/world/chance.ts'
+import { DiskLatency } from '../src/world/disks.ts'
+import { LargeValues, tokenOfValue, valueOfToken } from '../src/world/law.ts'
+import { Links } from '../src/world/link-delays.ts'
+import { SimulatedProcess } from '../src/world/process.ts'
+import { forbidRealTime, Scheduler } from '../src/world/scheduler.ts'
+import { Trace } from '../src/world/trace.ts'
 
 const MIB = 1024 * 1024
 

@@ -1,4 +1,4 @@
-import { type Legislator, legislatorText, parseLegislator, sameLegislator } from './names.js'
+import { type Legislator, legislatorText, parseLegislator, sameLegislator } from './names.ts'
 
 /**
  * A ballot number (section 2.3 of the paper). Ballots are ordered by round, then by the author's name, then by its

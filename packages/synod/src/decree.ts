@@ -1,4 +1,4 @@
-import type { Ballot } from './ballot.js'
+import type { Ballot } from './ballot.ts'
 
 /**
  * A log entry: opaque bytes that the president encodes once and every ledger stores unchanged. The empty decree is the

@@ -1,10 +1,10 @@
-import type { Ballot } from './ballot.js'
-import type { Decree, Run } from './decree.js'
-import type { ResignReason } from './election/resigning.js'
-import type { Tag } from './events.js'
-import type { MessageAfterSync, MessageAtOnce } from './messages.js'
-import type { Birth, Name } from './names.js'
-import type { LedgerRecord } from './records.js'
+import type { Ballot } from './ballot.ts'
+import type { Decree, Run } from './decree.ts'
+import type { ResignReason } from './election/resigning.ts'
+import type { Tag } from './events.ts'
+import type { MessageAfterSync, MessageAtOnce } from './messages.ts'
+import type { Birth, Name } from './names.ts'
+import type { LedgerRecord } from './records.ts'
 
 export interface Outgoing<M> {
   /** The recipient. A priest also sends its promises and votes to itself, after its own fsync. */

@@ -1,7 +1,7 @@
-import { ballotText } from './ballot.js'
-import type { Notice } from './effects.js'
-import type { ResignReason } from './election/resigning.js'
-import { IS_WANTED_AGAIN, NOT_ON_ROLL } from './membership/own-seat.js'
+import { ballotText } from './ballot.ts'
+import type { Notice } from './effects.ts'
+import type { ResignReason } from './election/resigning.ts'
+import { IS_WANTED_AGAIN, NOT_ON_ROLL } from './membership/own-seat.ts'
 
 /** User-facing wording for reasons that are too cryptic to show. */
 const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof NOT_ON_ROLL, string>([

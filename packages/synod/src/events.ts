@@ -1,8 +1,8 @@
-import type { Ballot } from './ballot.js'
-import type { Decree } from './decree.js'
-import type { RollChange, RollPlan } from './membership/rolls-in-force.js'
-import type { Message } from './messages.js'
-import type { Identity, Name } from './names.js'
+import type { Ballot } from './ballot.ts'
+import type { Decree } from './decree.ts'
+import type { RollChange, RollPlan } from './membership/rolls-in-force.ts'
+import type { Message } from './messages.ts'
+import type { Identity, Name } from './names.ts'
 
 /** Identifies a petition (write) or inquiry (read). The core returns it with the outcome. */
 export type Tag = number

@@ -1,9 +1,9 @@
-import { ballotText } from './ballot.js'
-import { type Decree, isOliveDay, type Run } from './decree.js'
-import { foundingBallotText } from './founding/founding.js'
-import type { LastVote, Message } from './messages.js'
-import { type Legislator, legislatorText } from './names.js'
-import type { LedgerRecord } from './records.js'
+import { ballotText } from './ballot.ts'
+import { type Decree, isOliveDay, type Run } from './decree.ts'
+import { foundingBallotText } from './founding/founding.ts'
+import type { LastVote, Message } from './messages.ts'
+import { type Legislator, legislatorText } from './names.ts'
+import type { LedgerRecord } from './records.ts'
 
 /** Formats decrees, messages and records as short strings, shared by logs, traces and tests. */
 

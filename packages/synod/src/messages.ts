@@ -1,6 +1,6 @@
-import type { Ballot } from './ballot.js'
-import type { Run, VoteRun } from './decree.js'
-import type { Legislator } from './names.js'
+import type { Ballot } from './ballot.ts'
+import type { Run, VoteRun } from './decree.ts'
+import type { Legislator } from './names.ts'
 
 /**
  * A message between priests. A {@link MessageAfterSync} depends on a record written in the same step, such as a

@@ -1,4 +1,4 @@
-import { NumberMap } from './number-map.js'
+import { NumberMap } from './number-map.ts'
 
 /** Consecutive numbers that map to the same value. */
 export interface ValueRange<T> {

@@ -1,7 +1,7 @@
-import type { Ballot } from './ballot.js'
-import type { Run, VoteRun } from './decree.js'
-import type { Founding, FoundingBallot } from './founding/founding.js'
-import type { Birth, Legislator, Name } from './names.js'
+import type { Ballot } from './ballot.ts'
+import type { Run, VoteRun } from './decree.ts'
+import type { Founding, FoundingBallot } from './founding/founding.ts'
+import type { Birth, Legislator, Name } from './names.ts'
 
 /**
  * A priest's network addresses. Peers and citizens may need different ones, for example inside and outside of

@@ -1,5 +1,5 @@
-import type { Name } from './names.js'
-import type { Timing } from './timeouts-and-limits.js'
+import type { Name } from './names.ts'
+import type { Timing } from './timeouts-and-limits.ts'
 
 /**
  * The transport's view of the data in transit between this priest and one peer. Times are monotonic ms. This is the

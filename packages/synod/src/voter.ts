@@ -1,10 +1,10 @@
-import { type Ballot, compareBallots, sameBallot } from './ballot.js'
-import { addDecree, type Decree, lastOf, partOf, type Run, type VoteRun } from './decree.js'
-import type { DecreeLog } from './decrees/decree-log.js'
-import type { LegislatorContext } from './legislator-context.js'
-import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.js'
-import type { Identity, Name } from './names.js'
-import { isOnItsWay } from './transit.js'
+import { type Ballot, compareBallots, sameBallot } from './ballot.ts'
+import { addDecree, type Decree, lastOf, partOf, type Run, type VoteRun } from './decree.ts'
+import type { DecreeLog } from './decrees/decree-log.ts'
+import type { LegislatorContext } from './legislator-context.ts'
+import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.ts'
+import type { Identity, Name } from './names.ts'
+import { isOnItsWay } from './transit.ts'
 
 /**
  * Rate limit: how many costly requests from one priest are answered per heartbeat interval. These are NextBallots, and

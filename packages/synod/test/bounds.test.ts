@@ -1,8 +1,8 @@
-import { chanceOf } from '../../../testing/chance.js'
-import { decreeOf } from '../../../testing/synod/transcript.js'
-import { birthOf, type Identity, LastVotes, nameOf, Roll } from '../src/index.js'
-import { CoreParliament } from './support/core-parliament.js'
-import { presidedOver } from './support/scenarios.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
+import { birthOf, type Identity, LastVotes, nameOf, Roll } from '../src/index.ts'
+import { CoreParliament } from './support/core-parliament.ts'
+import { presidedOver } from './support/scenarios.ts'
 
 const HUNG_MS = 5_000
 

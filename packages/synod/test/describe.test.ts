@@ -1,4 +1,4 @@
-import { decreeOf } from '../../../testing/synod/transcript.js'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
 import {
   birthOf,
   decreeText,
@@ -8,7 +8,7 @@ import {
   nameOf,
   noticeText,
   recordText,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 const alpha = { name: nameOf('alpha'), incarnation: 1 }
 const beta = { name: nameOf('beta'), incarnation: 2 }

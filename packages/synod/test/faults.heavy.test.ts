@@ -1,7 +1,7 @@
-import { chanceOf } from '../../../testing/chance.js'
-import { decreeOf } from '../../../testing/synod/transcript.js'
-import { applyRecord, emptyDurableState, type LedgerRecord, type Message, TIMING } from '../src/index.js'
-import { CoreParliament } from './support/core-parliament.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
+import { applyRecord, emptyDurableState, type LedgerRecord, type Message, TIMING } from '../src/index.ts'
+import { CoreParliament } from './support/core-parliament.ts'
 
 /**
  * Crashes, and lost, late and repeated messages: mistakes that other implementations of consensus protocols have made.

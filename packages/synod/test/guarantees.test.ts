@@ -1,7 +1,7 @@
-import { chanceOf } from '../../../testing/chance.js'
-import type { Message } from '../src/index.js'
-import { CoreParliament } from './support/core-parliament.js'
-import { beat, late, laterRollOvertakes, pass, presidedOver } from './support/scenarios.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import type { Message } from '../src/index.ts'
+import { CoreParliament } from './support/core-parliament.ts'
+import { beat, late, laterRollOvertakes, pass, presidedOver } from './support/scenarios.ts'
 
 // In each of these schedules, one guard of the core stands between a client and a wrong answer. The tests assert what
 // the client sees, and the chamber's watcher throws if priests disagree.

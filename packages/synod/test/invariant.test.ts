@@ -1,12 +1,12 @@
-import { decreeOf } from '../../../testing/synod/transcript.js'
-import { DecreeLog } from '../src/decrees/decree-log.js'
-import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.js'
-import { BrokenInvariantError } from '../src/invariant.js'
-import { LegislatorContext } from '../src/legislator-context.js'
-import { type BallotInHand, InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
-import { oliveDays, Proposer } from '../src/president/proposals.js'
-import { Voter } from '../src/voter.js'
-import { presidedOver } from './support/scenarios.js'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
+import { DecreeLog } from '../src/decrees/decree-log.ts'
+import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.ts'
+import { BrokenInvariantError } from '../src/invariant.ts'
+import { LegislatorContext } from '../src/legislator-context.ts'
+import { type BallotInHand, InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.ts'
+import { oliveDays, Proposer } from '../src/president/proposals.ts'
+import { Voter } from '../src/voter.ts'
+import { presidedOver } from './support/scenarios.ts'
 
 /** The parts of a legislator, used as no correct core uses them. */
 

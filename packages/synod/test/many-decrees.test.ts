@@ -1,6 +1,6 @@
-import { chanceOf } from '../../../testing/chance.js'
-import { decreeOf } from '../../../testing/synod/transcript.js'
-import { CoreParliament } from './support/core-parliament.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
+import { CoreParliament } from './support/core-parliament.ts'
 
 describe('section 3.1: many decrees', () => {
   test('one NextBallot is for all decrees that the ledger lacks, and the answers have passed decrees and votes', () => {

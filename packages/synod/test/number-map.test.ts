@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { NumberMap } from '../src/number-map.js'
+import { NumberMap } from '../src/number-map.ts'
 
 const far = fc.constantFrom(0, 1, 64, 65, 128, 4096, 65_536, 131_072, 2 ** 31, 2 ** 32, 2 ** 32 + 1, 2 ** 53 - 1)
 const number = fc.oneof(fc.nat(200), far)

@@ -1,5 +1,5 @@
-import { chanceOf } from '../../../testing/chance.js'
-import { RangeMap } from '../src/index.js'
+import { chanceOf } from '../../../testing/chance.ts'
+import { RangeMap } from '../src/index.ts'
 
 const TO_MAX = 120
 

@@ -1,5 +1,5 @@
-import { ballotText } from '../src/index.js'
-import { CoreParliament } from './support/core-parliament.js'
+import { ballotText } from '../src/index.ts'
+import { CoreParliament } from './support/core-parliament.ts'
 
 test('a promise is told only once no crash can take it back', () => {
   const chamber = new CoreParliament()

@@ -1,5 +1,5 @@
-import { decreeOf } from '../../../testing/synod/transcript.js'
-import { CoreParliament } from './support/core-parliament.js'
+import { decreeOf } from '../../../testing/synod/transcript.ts'
+import { CoreParliament } from './support/core-parliament.ts'
 
 /** Section 2.3, step by step, for the first decree of a parliament of three. */
 describe('section 2.3: the steps of the protocol', () => {

@@ -1,7 +1,7 @@
 import { type Address, isBirth, SEATS_MAX } from '@paxon/synod'
 import * as z from 'zod'
-import { nameSchema, parliamentSchema } from './schemas.js'
-import { object } from './without-eval.js'
+import { nameSchema, parliamentSchema } from './schemas.ts'
+import { object } from './without-eval.ts'
 
 // Schemas that only priests and god use. They have their own module so that clients do not build them.
 

@@ -7,11 +7,11 @@ import {
   foundingSchema,
   godIdSchema,
   lawSchema,
-} from './founding-schemas.js'
-import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import { rollStateSchema } from './roll-state.js'
-import { nameSchema, parseHeadAs, recordSchema } from './schemas.js'
-import { object } from './without-eval.js'
+} from './founding-schemas.ts'
+import { decodeFrame, encodeFrame, type FrameParts } from './frame.ts'
+import { rollStateSchema } from './roll-state.ts'
+import { nameSchema, parseHeadAs, recordSchema } from './schemas.ts'
+import { object } from './without-eval.ts'
 
 /** The Paxos messages for decree 0, which founds the parliament. `synod` declares their types. */
 const foundingMessageSchemas = [

@@ -1,10 +1,10 @@
 import * as z from 'zod'
-import { utf8 } from './bytes.js'
-import { HEAD_AT, parseHead } from './frame.js'
-import { MESSAGES_MAX } from './limits.js'
-import type { JsonObject } from './message-fields.js'
-import { COMMA, LIST, LIST_END, OBJECT_END, RecentValues, Scanner } from './scanner.js'
-import { onFirstUse, parseHeadAs } from './schemas.js'
+import { utf8 } from './bytes.ts'
+import { HEAD_AT, parseHead } from './frame.ts'
+import { MESSAGES_MAX } from './limits.ts'
+import type { JsonObject } from './message-fields.ts'
+import { COMMA, LIST, LIST_END, OBJECT_END, RecentValues, Scanner } from './scanner.ts'
+import { onFirstUse, parseHeadAs } from './schemas.ts'
 
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
 

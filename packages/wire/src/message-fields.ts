@@ -15,9 +15,9 @@ import {
   SEATS_MAX,
   type VoteRun,
 } from '@paxon/synod'
-import { BadFrame, type BodySplitter } from './frame.js'
-import { DECREE_BYTES_MAX, RUN_MAX } from './limits.js'
-import { isColumn } from './schemas.js'
+import { BadFrame, type BodySplitter } from './frame.ts'
+import { DECREE_BYTES_MAX, RUN_MAX } from './limits.ts'
+import { isColumn } from './schemas.ts'
 
 /** A JSON object in a frame's header. */
 export interface JsonObject {

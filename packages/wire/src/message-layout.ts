@@ -1,8 +1,8 @@
 import type { Message } from '@paxon/synod'
-import { utf8 } from './bytes.js'
-import type { BodySplitter } from './frame.js'
-import { decreesIn, type Field, type JsonObject, labelOf } from './message-fields.js'
-import { OBJECT_END, RecentValues, type Scanner } from './scanner.js'
+import { utf8 } from './bytes.ts'
+import type { BodySplitter } from './frame.ts'
+import { decreesIn, type Field, type JsonObject, labelOf } from './message-fields.ts'
+import { OBJECT_END, RecentValues, type Scanner } from './scanner.ts'
 
 const LENGTHS = utf8(labelOf('lengths'))
 

@@ -1,6 +1,6 @@
-import { utf8 } from './bytes.js'
-import { ParliamentError } from './error-codes.js'
-import { cleanText, listOf } from './user-input/user-text.js'
+import { utf8 } from './bytes.ts'
+import { ParliamentError } from './error-codes.ts'
+import { cleanText, listOf } from './user-input/user-text.ts'
 
 /**
  * The URL of a parliament, which holds everything that a citizen needs to connect:

@@ -1,5 +1,5 @@
 import type { Message } from '@paxon/synod'
-import { utf8 } from './bytes.js'
+import { utf8 } from './bytes.ts'
 import {
   BadFrame,
   BodySplitter,
@@ -9,12 +9,12 @@ import {
   headEnd,
   parseHead,
   tryDecode,
-} from './frame.js'
-import { MESSAGES_MAX, PEER_FRAME_BYTES_MAX } from './limits.js'
-import { FIELDS, type Fields, isObject, readFields, unexpected } from './message-fields.js'
-import { MessageLayout } from './message-layout.js'
-import { COMMA, LIST_END, OBJECT_END, Scanner } from './scanner.js'
-import { isColumn } from './schemas.js'
+} from './frame.ts'
+import { MESSAGES_MAX, PEER_FRAME_BYTES_MAX } from './limits.ts'
+import { FIELDS, type Fields, isObject, readFields, unexpected } from './message-fields.ts'
+import { MessageLayout } from './message-layout.ts'
+import { COMMA, LIST_END, OBJECT_END, Scanner } from './scanner.ts'
+import { isColumn } from './schemas.ts'
 
 /** What one priest sends another in one frame. */
 export interface PeerFrame {

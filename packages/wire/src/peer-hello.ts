@@ -1,8 +1,8 @@
 import * as z from 'zod'
-import { addressSchema, birthSchema, foundingSchema, lawSchema } from './founding-schemas.js'
-import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import { nameSchema, numberSchema, parliamentSchema, parseHeadAs, recordSchema, versionsSchema } from './schemas.js'
-import { object } from './without-eval.js'
+import { addressSchema, birthSchema, foundingSchema, lawSchema } from './founding-schemas.ts'
+import { decodeFrame, encodeFrame, type FrameParts } from './frame.ts'
+import { nameSchema, numberSchema, parliamentSchema, parseHeadAs, recordSchema, versionsSchema } from './schemas.ts'
+import { object } from './without-eval.ts'
 
 /** Identifies one run of a priest's process: 16 random hex digits, generated at startup. */
 const lifeSchema = z.string().regex(/^[0-9a-f]{16}$/)

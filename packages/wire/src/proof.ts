@@ -1,8 +1,8 @@
 import * as z from 'zod'
-import { utf8 } from './bytes.js'
-import { BadFrame, decodeFrame, encodeFrame, type FrameParts, SUBPROTOCOL } from './frame.js'
-import { onFirstUse, parseHeadAs } from './schemas.js'
-import { object } from './without-eval.js'
+import { utf8 } from './bytes.ts'
+import { BadFrame, decodeFrame, encodeFrame, type FrameParts, SUBPROTOCOL } from './frame.ts'
+import { onFirstUse, parseHeadAs } from './schemas.ts'
+import { object } from './without-eval.ts'
 
 /**
  * Mutual authentication with a shared secret, before any other message (docs/operations/SECURITY.md). The dialler sends

@@ -1,4 +1,4 @@
-import type { ErrorCode, ErrorReason, ParliamentError } from './error-codes.js'
+import type { ErrorCode, ErrorReason, ParliamentError } from './error-codes.ts'
 
 /**
  * Which kinds of operation retry after an error code:

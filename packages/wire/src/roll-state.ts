@@ -1,9 +1,9 @@
 import { type Name, SEATS_MAX } from '@paxon/synod'
 import * as z from 'zod'
-import { textOf, utf8 } from './bytes.js'
-import { BadFrame } from './frame.js'
-import { nameSchema, numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
-import { object } from './without-eval.js'
+import { textOf, utf8 } from './bytes.ts'
+import { BadFrame } from './frame.ts'
+import { nameSchema, numberSchema, onFirstUse, parseHeadAs } from './schemas.ts'
+import { object } from './without-eval.ts'
 
 /** How many former members are reported: the most recently removed ones. */
 export const FORMER_MAX = 64

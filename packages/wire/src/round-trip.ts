@@ -1,5 +1,5 @@
 import { TIMING } from '@paxon/synod'
-import { checkMs } from './user-input/options.js'
+import { checkMs } from './user-input/options.ts'
 
 // All network timeouts are designed for ROUND_TRIP_MS, and scale up with a longer round-trip time. The user configures
 // that time. If it were measured, one frozen priest answering late would lengthen the next election.

@@ -1,7 +1,7 @@
 import * as z from 'zod'
-import { textOf, utf8 } from './bytes.js'
-import { BadFrame } from './frame.js'
-import { numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
+import { textOf, utf8 } from './bytes.ts'
+import { BadFrame } from './frame.ts'
+import { numberSchema, onFirstUse, parseHeadAs } from './schemas.ts'
 
 /** The metrics of its last hour that a priest reports to the console. */
 

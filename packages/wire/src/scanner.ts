@@ -1,5 +1,5 @@
-import { utf8 } from './bytes.js'
-import { MESSAGES_MAX } from './limits.js'
+import { utf8 } from './bytes.ts'
+import { MESSAGES_MAX } from './limits.ts'
 
 export const [COMMA, LIST, LIST_END, OBJECT_END] = [0x2c, 0x5b, 0x5d, 0x7d]
 const ZERO = 0x30

@@ -1,6 +1,6 @@
 import { isName } from '@paxon/synod'
 import * as z from 'zod'
-import { BadFrame } from './frame.js'
+import { BadFrame } from './frame.ts'
 
 /**
  * Validates a header.

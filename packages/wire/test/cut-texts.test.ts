@@ -1,5 +1,5 @@
-import { clientWord } from '../src/clients/clients.js'
-import { quoted } from '../src/error-codes.js'
+import { clientWord } from '../src/clients/clients.ts'
+import { quoted } from '../src/error-codes.ts'
 
 test.each(['', 'x'])('a long name or argument that begins with "%s" is cut between characters', (start) => {
   const text = start + '😀'.repeat(100)

@@ -1,5 +1,5 @@
 import * as z from 'zod'
-import { parseHeadAs, rareSchema } from '../src/index.js'
+import { parseHeadAs, rareSchema } from '../src/index.ts'
 
 test('a rare part is built once, by the first message that has it, and is checked like any other', () => {
   const make = jest.fn(() => z.object({ count: z.number() }))

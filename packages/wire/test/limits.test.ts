@@ -1,7 +1,7 @@
 import { BALLOT_BYTES_MAX } from '@paxon/law'
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
-import { joined } from '../../../testing/wire/arbitraries.js'
-import { helloOf, messageOf } from '../../../testing/wire/builders.js'
+import { joined } from '../../../testing/wire/arbitraries.ts'
+import { helloOf, messageOf } from '../../../testing/wire/builders.ts'
 import {
   BadFrame,
   DECREE_BYTES_MAX,
@@ -17,7 +17,7 @@ import {
   HEAD_BYTES_MAX,
   MESSAGES_MAX,
   RUN_MAX,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 const page = (decrees: readonly Uint8Array[]) => messageOf('Page', { decrees })
 const olives = (count: number) => new Array<Uint8Array>(count).fill(OLIVE_DAY)

@@ -1,5 +1,5 @@
-import { legislator } from '../../../testing/wire/status.js'
-import { type Sighting, secretTexts } from '../src/index.js'
+import { legislator } from '../../../testing/wire/status.ts'
+import { type Sighting, secretTexts } from '../src/index.ts'
 
 const priest = (name: string, oldSecretClients?: number) => ({
   ...legislator(name),

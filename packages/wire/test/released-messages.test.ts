@@ -1,6 +1,6 @@
 import { nameOf } from '@paxon/synod'
-import { helloOf } from '../../../testing/wire/builders.js'
-import { decodeHello, decodePeerFrame, encodeFrame, encodePeerFrame } from '../src/index.js'
+import { helloOf } from '../../../testing/wire/builders.ts'
+import { decodeHello, decodePeerFrame, encodeFrame, encodePeerFrame } from '../src/index.ts'
 
 /** What feature level 6 has added to the messages between priests, as version 0.5.0 sends it. */
 

@@ -6,7 +6,7 @@ import {
   mayHeal,
   ParliamentError,
   repeatsRelease,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 const codesWith = (has: (error: ParliamentError) => boolean) =>
   (Object.keys(ERROR_CODES) as ErrorCode[]).filter((code) => has(new ParliamentError(code, ''))).sort()

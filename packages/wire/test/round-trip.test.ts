@@ -1,4 +1,4 @@
-import { roundTripFrom, stretch, stretched } from '../src/index.js'
+import { roundTripFrom, stretch, stretched } from '../src/index.ts'
 
 test('times grow in proportion to the round trip, and only those that are named', () => {
   expect(stretched({ beatMs: 50, electionMs: 600 }, 800, ['electionMs'])).toEqual({ beatMs: 50, electionMs: 1_600 })

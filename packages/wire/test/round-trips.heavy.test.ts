@@ -9,8 +9,8 @@ import {
   proofMessage,
   reply,
   request,
-} from '../../../testing/wire/arbitraries.js'
-import { messageOf } from '../../../testing/wire/builders.js'
+} from '../../../testing/wire/arbitraries.ts'
+import { messageOf } from '../../../testing/wire/builders.ts'
 import {
   BadFrame,
   commonVersion,
@@ -27,7 +27,7 @@ import {
   encodeReplies,
   encodeRequests,
   RUN_MAX,
-} from '../src/index.js'
+} from '../src/index.ts'
 
 test('olive-day decrees at the end of a run take no room, so those that follow a change of the roll cost nothing', () => {
   const window = [new Uint8Array([1]), ...new Array<Uint8Array>(4_095).fill(OLIVE_DAY)]

@@ -1,4 +1,4 @@
-import { sizeText } from '../src/amount-texts.js'
+import { sizeText } from '../src/amount-texts.ts'
 
 test.each([
   [0, '0 B'],

@@ -18,7 +18,7 @@ afterEach(() => {
 
 test('no schema compiles code, which a page with a strict content security policy would report', () => {
   jest.isolateModules(() => {
-    const { decodeRequests, encodeRequests, statusSchema } = require('../src/index.js')
+    const { decodeRequests, encodeRequests, statusSchema } = require('../src/index.ts')
     const [frame] = encodeRequests([{ type: 'status', id: 1 }])
     for (let use = 0; use < USES; use++) {
       expect(decodeRequests(Buffer.concat([frame].flat()))).toEqual([{ type: 'status', id: 1 }])
@@ -30,7 +30,7 @@ test('no schema compiles code, which a page with a strict content security polic
 
 test('the schemas of the program itself may still be compiled', () => {
   jest.isolateModules(() => {
-    require('../src/index.js')
+    require('../src/index.ts')
     const z = require('zod')
     const schema = z.object({ a: z.string() })
     for (let use = 0; use < USES; use++) schema.parse({ a: 'text' })

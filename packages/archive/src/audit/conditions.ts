@@ -11,8 +11,8 @@ import {
   legislatorText,
   sameDecree,
 } from '@paxon/synod'
-import { type AuditedPriest, tellsOf } from './ledgers.js'
-import { keyBytes, type VotedBallot } from './votes.js'
+import { type AuditedPriest, tellsOf } from './ledgers.ts'
+import { keyBytes, type VotedBallot } from './votes.ts'
 
 /** What the ledgers record about one decree number. */
 export interface NumberOnRecord {

@@ -1,8 +1,8 @@
 import { checkSnapshots, type Disk, type LedgerReading, readSnapshot, type SnapshotInfo } from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
-import { Findings } from './findings.js'
-import type { AuditedPriest } from './ledgers.js'
-import { PassedDecrees } from './passed-decrees.js'
+import { Findings } from './findings.ts'
+import type { AuditedPriest } from './ledgers.ts'
+import { PassedDecrees } from './passed-decrees.ts'
 
 /** Where an audit begins. */
 export interface AuditStart {

@@ -13,10 +13,10 @@ import {
   sameDecree,
 } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { ledgersIn } from '../folders.js'
-import { onOneLine } from '../text.js'
-import { seatText } from './conditions.js'
-import { decreesInLedger } from './cut-ledgers.js'
+import { ledgersIn } from '../folders.ts'
+import { onOneLine } from '../text.ts'
+import { seatText } from './conditions.ts'
+import { decreesInLedger } from './cut-ledgers.ts'
 
 interface Row {
   readonly ballot: Ballot

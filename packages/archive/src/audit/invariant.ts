@@ -23,10 +23,10 @@ import {
   sameDecree,
   type VoteRun,
 } from '@paxon/synod'
-import type { BookDecree, BookLine, MessageLine, NumberedDecree } from '../messagebook/read-book.js'
-import { type NumberOnRecord, seatText, votersOf } from './conditions.js'
-import { type AuditedPriest, hadSeat, tellsOf } from './ledgers.js'
-import { type ContestedNumbers, decreeKey, isWholeKey, keyBytes, type VotedBallot } from './votes.js'
+import type { BookDecree, BookLine, MessageLine, NumberedDecree } from '../messagebook/read-book.ts'
+import { type NumberOnRecord, seatText, votersOf } from './conditions.ts'
+import { type AuditedPriest, hadSeat, tellsOf } from './ledgers.ts'
+import { type ContestedNumbers, decreeKey, isWholeKey, keyBytes, type VotedBallot } from './votes.ts'
 
 /** The invariant is checked for at most this many decree numbers, which costs a fraction of reading the ledgers. */
 const CHECKED_MAX = 500

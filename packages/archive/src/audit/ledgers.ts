@@ -16,8 +16,8 @@ import {
   type Name,
   sameBallot,
 } from '@paxon/synod'
-import type { Findings } from './findings.js'
-import { ContestedNumbers, decreeKey, VoteTable } from './votes.js'
+import type { Findings } from './findings.ts'
+import { ContestedNumbers, decreeKey, VoteTable } from './votes.ts'
 
 /** A priest whose ledger is under audit. */
 export interface AuditedPriest {

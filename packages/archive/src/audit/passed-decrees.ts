@@ -10,9 +10,9 @@ import {
   SESSIONS_MAX,
 } from '@paxon/law'
 import type { Founding } from '@paxon/synod'
-import { RecentMap } from '../recent-map.js'
-import type { Findings } from './findings.js'
-import { decreeKey } from './votes.js'
+import { RecentMap } from '../recent-map.ts'
+import type { Findings } from './findings.ts'
+import { decreeKey } from './votes.ts'
 
 const NOTHING = new Uint8Array(0)
 

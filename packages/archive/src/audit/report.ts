@@ -1,9 +1,9 @@
 import type { Membership, RollSeat } from '@paxon/law'
 import type { Founding } from '@paxon/synod'
-import type { LedgerCopy } from '../folders.js'
-import { seatText } from './conditions.js'
-import { CHECKS, type Check, type UnreadFile, type UnreadLines, type Violation } from './findings.js'
-import { changeProse, type RollReport, rollProse } from './roll-tally.js'
+import type { LedgerCopy } from '../folders.ts'
+import { seatText } from './conditions.ts'
+import { CHECKS, type Check, type UnreadFile, type UnreadLines, type Violation } from './findings.ts'
+import { changeProse, type RollReport, rollProse } from './roll-tally.ts'
 
 export interface AuditReport {
   readonly priests: readonly PriestReport[]

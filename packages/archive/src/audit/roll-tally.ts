@@ -1,7 +1,7 @@
 import type { Membership, RollInForce, RollSeat } from '@paxon/law'
-import { seatText } from './conditions.js'
-import type { AuditedPriest } from './ledgers.js'
-import type { PassedDecrees } from './passed-decrees.js'
+import { seatText } from './conditions.ts'
+import type { AuditedPriest } from './ledgers.ts'
+import type { PassedDecrees } from './passed-decrees.ts'
 
 /** A roll, and the audit's results for the decrees that it voted on. */
 export interface RollReport extends RollInForce {

@@ -21,8 +21,8 @@ import {
 } from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
 import { definedOf, ParliamentError } from '@paxon/wire'
-import { look, openArchive } from '../folders.js'
-import { type Deletion, Deletions } from './deletions.js'
+import { look, openArchive } from '../folders.ts'
+import { type Deletion, Deletions } from './deletions.ts'
 
 /** What a decree did to a key. */
 export interface PastChange extends Cause {

@@ -10,10 +10,10 @@ import {
 } from '@paxon/law'
 import type { HeldDecree, LedgerReading } from '@paxon/ledger'
 import { type Ballot, ballotJson, ballotText, type Founding, heldToOf, legislatorText } from '@paxon/synod'
-import { heldDecreesText } from '../audit/report.js'
-import { changeProse } from '../audit/roll-tally.js'
-import type { LedgerRoll } from '../folders.js'
-import { csvField, onOneLine } from '../text.js'
+import { heldDecreesText } from '../audit/report.ts'
+import { changeProse } from '../audit/roll-tally.ts'
+import type { LedgerRoll } from '../folders.ts'
+import { csvField, onOneLine } from '../text.ts'
 
 /** The output formats. `first` is CSV. */
 export const LEDGER_FORMATS = ['prose', 'json', 'first'] as const

@@ -1,5 +1,5 @@
 import { type Disk, readSkippingBadSectors } from '@paxon/ledger'
-import { type BookReading, bookOfTexts } from './read-book.js'
+import { type BookReading, bookOfTexts } from './read-book.ts'
 
 /** The name of the messagebook (log of protocol messages) in a priest's folder. */
 export const BOOK_FILE = 'messagebook.jsonl'

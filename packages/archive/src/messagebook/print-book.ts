@@ -1,7 +1,7 @@
 import { decreeJsonText, decreeText, escapeLineEnds } from '@paxon/law'
 import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
-import { RecentMap } from '../recent-map.js'
-import { csvField, onOneLine } from '../text.js'
+import { RecentMap } from '../recent-map.ts'
+import { csvField, onOneLine } from '../text.ts'
 import {
   type BookDecree,
   type BookLine,
@@ -10,7 +10,7 @@ import {
   type MessageLine,
   type NumberedDecree,
   parseLine,
-} from './read-book.js'
+} from './read-book.ts'
 
 /** Called with the line number, from 1, of each unreadable line. */
 type OnUnread = (place: number) => void

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { Name } from '@paxon/synod'
-import type { BookDecree, MessageLine } from '../messagebook/read-book.js'
+import type { BookDecree, MessageLine } from '../messagebook/read-book.ts'
 
 /**
  * Returns a 52-bit hash of `text`. Messagebooks are larger than memory and must be compared with each other, so only

@@ -1,7 +1,7 @@
 import { type Ballot, ballotText, type Legislator, legislatorText, sameBallot } from '@paxon/synod'
-import type { MessageLine, NumberedDecree } from '../messagebook/read-book.js'
-import { decreeFingerprint } from './fingerprints.js'
-import { isBelow } from './sent-messages.js'
+import type { MessageLine, NumberedDecree } from '../messagebook/read-book.ts'
+import { decreeFingerprint } from './fingerprints.ts'
+import { isBelow } from './sent-messages.ts'
 
 type LastVote = MessageLine & { readonly type: 'LastVote' }
 

@@ -1,13 +1,13 @@
 import { asErrno, type Disk, isFileError } from '@paxon/ledger'
 import { type Ballot, ballotText, legislatorText, type Name } from '@paxon/synod'
-import type { Findings, UnreadFile, UnreadLines } from '../audit/findings.js'
-import { copiedFrom, priestFoldersIn } from '../folders.js'
-import { BOOK_FILE, readBook } from '../messagebook/book-file.js'
-import { lineProse } from '../messagebook/print-book.js'
-import { type BookDecree, type BookLine, type BookReading, parseLine } from '../messagebook/read-book.js'
-import { PassedTable } from './fingerprints.js'
-import { type PriestStart, type SentMessages, sentMessagesIn } from './sent-messages.js'
-import { PriestSteps, type UnaskedVote } from './steps.js'
+import type { Findings, UnreadFile, UnreadLines } from '../audit/findings.ts'
+import { copiedFrom, priestFoldersIn } from '../folders.ts'
+import { BOOK_FILE, readBook } from '../messagebook/book-file.ts'
+import { lineProse } from '../messagebook/print-book.ts'
+import { type BookDecree, type BookLine, type BookReading, parseLine } from '../messagebook/read-book.ts'
+import { PassedTable } from './fingerprints.ts'
+import { type PriestStart, type SentMessages, sentMessagesIn } from './sent-messages.ts'
+import { PriestSteps, type UnaskedVote } from './steps.ts'
 
 /** How many lines of context are shown with a violation. */
 const CONTEXT_LINES = 8

@@ -1,6 +1,6 @@
 import { type Ballot, compareBallots, legislatorText } from '@paxon/synod'
-import type { BookLine, BookReading, EnteredLine, MessageLine } from '../messagebook/read-book.js'
-import { FingerprintSet, messageFingerprint } from './fingerprints.js'
+import type { BookLine, BookReading, EnteredLine, MessageLine } from '../messagebook/read-book.ts'
+import { FingerprintSet, messageFingerprint } from './fingerprints.ts'
 
 /** The messages that a priest's messagebook records as sent, and the ballots in which it may have gaps. */
 export class SentMessages {

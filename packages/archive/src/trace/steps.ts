@@ -1,8 +1,8 @@
 import { type Ballot, ballotText, type Name, sameBallot } from '@paxon/synod'
-import type { BookLine, EnteredLine, MessageLine, NumberedDecree } from '../messagebook/read-book.js'
-import { decreeFingerprint, type PassedTable } from './fingerprints.js'
-import { PresidentSteps } from './president-steps.js'
-import { GapFinder, isBelow } from './sent-messages.js'
+import type { BookLine, EnteredLine, MessageLine, NumberedDecree } from '../messagebook/read-book.ts'
+import { decreeFingerprint, type PassedTable } from './fingerprints.ts'
+import { PresidentSteps } from './president-steps.ts'
+import { GapFinder, isBelow } from './sent-messages.ts'
 
 interface Vote {
   readonly ballot: Ballot

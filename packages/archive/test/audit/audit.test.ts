@@ -20,8 +20,8 @@ import {
   sound,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import { audit, auditJson, auditProse, figure } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { audit, auditJson, auditProse, figure } from '../../src/index.ts'
 
 const FIRST = ballot(1, 'alpha')
 const SECOND = ballot(2, 'beta')

@@ -15,10 +15,10 @@ import {
   rollOf,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import { Folders } from '../../../../testing/priest/island-folders.js'
-import { RollIsland } from '../../../../testing/priest/roll-island.js'
+} from '../../../../testing/archive/island.ts'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import { Folders } from '../../../../testing/priest/island-folders.ts'
+import { RollIsland } from '../../../../testing/priest/roll-island.ts'
 import {
   type AuditReport,
   audit,
@@ -31,7 +31,7 @@ import {
   openArchive,
   openBook,
   rollIn,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

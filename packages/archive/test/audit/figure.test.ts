@@ -16,9 +16,9 @@ import {
   sound,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import { FIGURE_1 } from '../../../../testing/synod/figure-1.js'
-import { audit, figure, ledgerLines, openArchive } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { FIGURE_1 } from '../../../../testing/synod/figure-1.ts'
+import { audit, figure, ledgerLines, openArchive } from '../../src/index.ts'
 
 const LETTERS = ['Α', 'Β', 'Γ', 'Δ', 'Ε']
 const DECREES: Readonly<Record<string, Uint8Array>> = { α: put(1, 'α'), β: put(1, 'β') }

@@ -21,8 +21,8 @@ import {
   sound,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import { type AuditReport, audit, auditJson, auditProse, type Check } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { type AuditReport, audit, auditJson, auditProse, type Check } from '../../src/index.ts'
 
 type Line = Readonly<Record<string, unknown>>
 type Books = Record<string, Line[]>

@@ -13,11 +13,11 @@ import {
   sound,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import { numbersToCheck } from '../../src/audit/invariant.js'
-import { AuditedLedgers, LedgerScan } from '../../src/audit/ledgers.js'
-import { ContestedNumbers, VoteTable } from '../../src/audit/votes.js'
-import { audit, Findings } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { numbersToCheck } from '../../src/audit/invariant.ts'
+import { AuditedLedgers, LedgerScan } from '../../src/audit/ledgers.ts'
+import { ContestedNumbers, VoteTable } from '../../src/audit/votes.ts'
+import { audit, Findings } from '../../src/index.ts'
 
 const FIRST = ballot(1, 'alpha')
 const THIRD = ballot(3, 'alpha')

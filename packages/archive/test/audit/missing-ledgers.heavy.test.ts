@@ -18,8 +18,8 @@ import {
   sound,
   tried,
   voted,
-} from '../../../../testing/archive/island.js'
-import { audit, auditJson, auditProse } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { audit, auditJson, auditProse } from '../../src/index.ts'
 
 const FIRST = ballot(1, 'alpha')
 const SECOND = ballot(2, 'beta')

@@ -9,9 +9,9 @@ import {
   SESSION,
   sound,
   voted,
-} from '../../../../testing/archive/island.js'
-import { PassedDecrees } from '../../src/audit/passed-decrees.js'
-import { Findings } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { PassedDecrees } from '../../src/audit/passed-decrees.ts'
+import { Findings } from '../../src/index.ts'
 
 /** The sound ledgers with two petitions that are repeated as decrees 6 and 7. */
 function repeated() {

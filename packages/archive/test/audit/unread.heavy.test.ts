@@ -1,9 +1,9 @@
 import fs from 'node:fs'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
-import { diskOf, longReign, sound } from '../../../../testing/archive/island.js'
-import { temporaryFolder } from '../../../../testing/folder.js'
-import { audit, auditJson, auditProse, figure, ledgerLines, openArchive, openBook } from '../../src/index.js'
+import { diskOf, longReign, sound } from '../../../../testing/archive/island.ts'
+import { temporaryFolder } from '../../../../testing/folder.ts'
+import { audit, auditJson, auditProse, figure, ledgerLines, openArchive, openBook } from '../../src/index.ts'
 
 let dir = ''
 const disk = new NodeDisk()

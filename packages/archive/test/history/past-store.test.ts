@@ -10,8 +10,8 @@ import {
   put,
   SESSION,
   voted,
-} from '../../../../testing/archive/island.js'
-import { PastStore } from '../../src/index.js'
+} from '../../../../testing/archive/island.ts'
+import { PastStore } from '../../src/index.ts'
 
 const open = (disk: SimulatedDisk) => PastStore.ofFolder(disk, '/island/alpha')
 const changesIn = (store: PastStore) => [...store.advance(store.to, () => true)].flat()

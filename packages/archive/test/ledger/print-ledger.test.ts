@@ -1,7 +1,7 @@
 import { casBody, deleteBody, encodeEnvelope, getQuestion, KeyValueLaw, putBody } from '@paxon/law'
 import { type Ledger, openLedger, SimulatedDisk } from '@paxon/ledger'
 import { birthOf, type Founding, type LedgerRecord, nameOf, OLIVE_DAY } from '@paxon/synod'
-import { type LedgerFormat, ledgerLines, openArchive } from '../../src/index.js'
+import { type LedgerFormat, ledgerLines, openArchive } from '../../src/index.ts'
 
 const ALPHA = nameOf('alpha')
 const BIRTH = birthOf('00000000000000aa')

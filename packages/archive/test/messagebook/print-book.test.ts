@@ -10,8 +10,8 @@ import {
   transactBody,
 } from '@paxon/law'
 import { SimulatedDisk } from '@paxon/ledger'
-import { bookFirst, bookJson, bookProse, openBook } from '../../src/index.js'
-import { BegunDecrees } from '../../src/messagebook/print-book.js'
+import { bookFirst, bookJson, bookProse, openBook } from '../../src/index.ts'
+import { BegunDecrees } from '../../src/messagebook/print-book.ts'
 
 const PUT = (value: string) => ({ session: 1, seq: 1, acked: 0, time: 5, body: { op: 'put', key: 'x', value } })
 const ENTERED = {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { SimulatedDisk } from '@paxon/ledger'
-import { Findings } from '../../src/index.js'
-import { openBooks, type ReplayOptions, replay } from '../../src/trace/replay.js'
+import { Findings } from '../../src/index.ts'
+import { openBooks, type ReplayOptions, replay } from '../../src/trace/replay.ts'
 
 export type Line = Readonly<Record<string, unknown>>
 export type Books = Record<string, Line[]>

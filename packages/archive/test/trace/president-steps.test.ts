@@ -1,7 +1,7 @@
 import { type Ballot, type Legislator, nameOf } from '@paxon/synod'
-import type { MessageLine } from '../../src/index.js'
-import { decreeFingerprint, FingerprintSet, PassedTable } from '../../src/trace/fingerprints.js'
-import { PresidentSteps } from '../../src/trace/president-steps.js'
+import type { MessageLine } from '../../src/index.ts'
+import { decreeFingerprint, FingerprintSet, PassedTable } from '../../src/trace/fingerprints.ts'
+import { PresidentSteps } from '../../src/trace/president-steps.ts'
 
 const ALPHA: Legislator = { name: nameOf('alpha'), incarnation: 1 }
 const BETA: Legislator = { name: nameOf('beta'), incarnation: 1 }

@@ -19,7 +19,7 @@ import {
   sound,
   success,
   voted,
-} from './books.js'
+} from './books.ts'
 
 test('nothing is found in a sound run, in which a president is killed and the next one is bound by its votes', () => {
   expect(replayed(sound())).toEqual([])

@@ -1,6 +1,6 @@
 import type { DemoEvent, Letter } from '@paxon/simulator'
 import { type Decree, isOliveDay, legislatorText, messageText, type Name, type Run } from '@paxon/synod'
-import type { LetterInScene, SceneEvent } from '../scene/events.js'
+import type { LetterInScene, SceneEvent } from '../scene/events.ts'
 
 /** Converts a simulator event to scene events. */
 export function fromChamber(event: DemoEvent): SceneEvent[] {

@@ -7,13 +7,13 @@ import {
   storyText,
 } from '@paxon/simulator'
 import { type BrokenInvariant, brokenInvariants, type Chronicle, ISLAND_NAMES, isName, type Name } from '@paxon/synod'
-import type { SceneEvent } from '../scene/events.js'
-import { IDEAS, type Idea, ideasUpTo } from '../scene/ideas.js'
-import { Recording } from '../scene/recording.js'
-import type { Act } from './acts.js'
-import { fromChamber } from './from-chamber.js'
-import { Stage } from './stage.js'
-import { TOURS, type TourName } from './tours.js'
+import type { SceneEvent } from '../scene/events.ts'
+import { IDEAS, type Idea, ideasUpTo } from '../scene/ideas.ts'
+import { Recording } from '../scene/recording.ts'
+import type { Act } from './acts.ts'
+import { fromChamber } from './from-chamber.ts'
+import { Stage } from './stage.ts'
+import { TOURS, type TourName } from './tours.ts'
 
 /** A scenario for {@link perform} to simulate. */
 export type Play =

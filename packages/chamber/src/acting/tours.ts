@@ -1,6 +1,6 @@
 import { nameOf } from '@paxon/synod'
-import type { Idea } from '../scene/ideas.js'
-import type { Stage } from './stage.js'
+import type { Idea } from '../scene/ideas.ts'
+import type { Stage } from './stage.ts'
 
 /**
  * Sets the caption from the next step on. `idea` is the term or condition that the caption introduces. The page then

@@ -1,9 +1,9 @@
 import { type HealthReport, majorityOf, type Note, runbookAt, SAMPLE_MS } from '@paxon/wire'
-import { asSentence } from '../scene/explain.js'
-import { limitsText, type TeamUse } from './account-use.js'
-import type { Life } from './hour.js'
-import { isBlind, isDown, type LivePriest, seatedOf } from './live-scene.js'
-import { countText } from './value-texts.js'
+import { asSentence } from '../scene/explain.ts'
+import { limitsText, type TeamUse } from './account-use.ts'
+import type { Life } from './hour.ts'
+import { isBlind, isDown, type LivePriest, seatedOf } from './live-scene.ts'
+import { countText } from './value-texts.ts'
 
 // The health banner above every tab. Priests that the page merely cannot reach are not reported as an outage.
 

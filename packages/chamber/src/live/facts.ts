@@ -1,5 +1,5 @@
-import type { Absence } from '../scene/scene.js'
-import { type LivePriest, seatedOf } from './live-scene.js'
+import type { Absence } from '../scene/scene.ts'
+import { type LivePriest, seatedOf } from './live-scene.ts'
 
 /** What god (the supervisor) or `parliament console` serves at `/parliament.json`. */
 export interface Facts {

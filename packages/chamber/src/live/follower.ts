@@ -1,8 +1,8 @@
 import { askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
 import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
-import type { Absence, Line } from '../scene/scene.js'
-import { PageHistory } from './history.js'
+import type { Absence, Line } from '../scene/scene.ts'
+import { PageHistory } from './history.ts'
 import {
   areAllAsked,
   isDown,
@@ -13,9 +13,9 @@ import {
   passedOf,
   sightingOf,
   wholeParliament,
-} from './live-scene.js'
-import { readsAll, type Team, teamOf } from './team.js'
-import { abridged, oneLine } from './value-texts.js'
+} from './live-scene.ts'
+import { readsAll, type Team, teamOf } from './team.ts'
+import { abridged, oneLine } from './value-texts.ts'
 
 /** The interval and timeout of status requests to each priest. */
 const ASK_MS = 250

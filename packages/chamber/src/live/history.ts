@@ -1,7 +1,7 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { ballotText } from '@paxon/synod'
 import { timeText } from '@paxon/wire'
-import { asSentence } from '../scene/explain.js'
+import { asSentence } from '../scene/explain.ts'
 import {
   absenceOf,
   areAllAsked,
@@ -12,8 +12,8 @@ import {
   pauseOf,
   presidentOf,
   seatedOf,
-} from './live-scene.js'
-import { changesBetween, lastChanges, type Settings } from './settings.js'
+} from './live-scene.ts'
+import { changesBetween, lastChanges, type Settings } from './settings.ts'
 
 export const HAPPENINGS_MAX = 100
 /** A longer time between two polls is reported, since an election or an absence may have begun and ended in it. */

@@ -1,8 +1,8 @@
 import { type Ballot, ballotText, compareBallots, parseBallot } from '@paxon/synod'
 import type { RollState, View } from '@paxon/wire'
-import { asSentence } from '../scene/explain.js'
-import type { Happening } from './history.js'
-import { type Life, sampleWith } from './hour.js'
+import { asSentence } from '../scene/explain.ts'
+import type { Happening } from './history.ts'
+import { type Life, sampleWith } from './hour.ts'
 
 // Each priest records who it believes presides and who is absent. This file combines those records into one timeline.
 

@@ -1,10 +1,10 @@
 import { systemClock } from '@paxon/messenger'
 import { decodeSamples, SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
-import type { Follower } from './follower.js'
-import type { Happening } from './history.js'
-import { type Life, lifeOf, sampleWith } from './hour.js'
-import { type Marks, marksOf } from './hour-marks.js'
-import { areAllAsked, furthestOf, type LivePriest } from './live-scene.js'
+import type { Follower } from './follower.ts'
+import type { Happening } from './history.ts'
+import { type Life, lifeOf, sampleWith } from './hour.ts'
+import { type Marks, marksOf } from './hour-marks.ts'
+import { areAllAsked, furthestOf, type LivePriest } from './live-scene.ts'
 
 /** The most that a priest's newest metric sample lags behind the present, since samples are updated on a timer. */
 const TICK_MS_MAX = 250

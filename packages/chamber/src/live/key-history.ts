@@ -9,7 +9,7 @@ import {
   type Span,
 } from '@paxon/citizen'
 import { DELETED_MAX } from '@paxon/law'
-import { HOUSEKEEPING } from './recent-writes.js'
+import { HOUSEKEEPING } from './recent-writes.ts'
 
 /** The approximate number of characters of history to keep. The oldest changes are dropped first. */
 const LETTERS_MAX = 64 * 2 ** 20

@@ -1,5 +1,5 @@
 import type { Citizen, Got } from '@paxon/citizen'
-import { abridged } from './value-texts.js'
+import { abridged } from './value-texts.ts'
 
 /** Rows per page. */
 export const ROWS = 25

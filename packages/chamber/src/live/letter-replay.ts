@@ -1,6 +1,6 @@
 import { ballotText } from '@paxon/synod'
-import { listed } from '../scene/labels.js'
-import type { Scene, Tally } from '../scene/scene.js'
+import { listed } from '../scene/labels.ts'
+import type { Scene, Tally } from '../scene/scene.ts'
 import {
   areAllAsked,
   type LivePresident,
@@ -9,7 +9,7 @@ import {
   presidentOf,
   sceneName,
   votesOn,
-} from './live-scene.js'
+} from './live-scene.ts'
 
 /** How long each replay step is shown. */
 export const STEP_MS = 2_000

@@ -1,8 +1,8 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { type Ballot, compareBallots, legislatorText, parseBallot, parseLegislator } from '@paxon/synod'
 import { CLOSE, majorityIn, type Sighting, says } from '@paxon/wire'
-import { compareNames, shortNumber } from '../scene/labels.js'
-import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
+import { compareNames, shortNumber } from '../scene/labels.ts'
+import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.ts'
 
 /** What the page knows about a priest of a running parliament. */
 export interface LivePriest {

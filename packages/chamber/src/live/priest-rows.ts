@@ -1,7 +1,7 @@
 import type { RollStatus } from '@paxon/citizen'
 import { ballotText } from '@paxon/synod'
-import { asSentence } from '../scene/explain.js'
-import { compareNames, listed } from '../scene/labels.js'
+import { asSentence } from '../scene/explain.ts'
+import { compareNames, listed } from '../scene/labels.ts'
 import {
   absenceOf,
   areAllAsked,
@@ -14,7 +14,7 @@ import {
   presidentOf,
   presides,
   seatedOf,
-} from './live-scene.js'
+} from './live-scene.ts'
 
 export interface RollRow {
   readonly name: string

@@ -1,5 +1,5 @@
-import type { Facts } from './facts.js'
-import { isOutOfSight, type LivePriest } from './live-scene.js'
+import type { Facts } from './facts.ts'
+import { isOutOfSight, type LivePriest } from './live-scene.ts'
 
 /**
  * How long a priest must be unreachable before advice is shown. It is also briefly unreachable when it freezes or

@@ -1,5 +1,5 @@
 import { ParliamentError } from '@paxon/citizen'
-import { whyOf } from './follower.js'
+import { whyOf } from './follower.ts'
 
 /**
  * Caches a query's result, and reruns the query when it may be stale. At most one request is in flight, so a view's

@@ -1,7 +1,7 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { type ClientCounts, fullestPrefixes, type Note, runbookAt } from '@paxon/wire'
-import { isTight, type Quota, type RatedClient, type TeamUse } from './account-use.js'
-import { oneLine } from './value-texts.js'
+import { isTight, type Quota, type RatedClient, type TeamUse } from './account-use.ts'
+import { oneLine } from './value-texts.ts'
 
 // A team (account or rights-file entry) whose writes are being refused. Priests report the cause only if it is the rate
 // limit, so `quota` is a guess.

@@ -1,8 +1,8 @@
 import type { Account, PriestStatus } from '@paxon/citizen'
 import { type RollState, sizeText } from '@paxon/wire'
-import { asSentence } from '../scene/explain.js'
-import { limitsText } from './account-use.js'
-import { oneLine } from './value-texts.js'
+import { asSentence } from '../scene/explain.ts'
+import { limitsText } from './account-use.ts'
+import { oneLine } from './value-texts.ts'
 
 // Describes changes to the roll, quotas and accounts.
 

@@ -1,5 +1,5 @@
 import type { Citizen, PriestStatus } from '@paxon/citizen'
-import type { LivePriest } from './live-scene.js'
+import type { LivePriest } from './live-scene.ts'
 
 type Rights = NonNullable<PriestStatus['rights']>
 

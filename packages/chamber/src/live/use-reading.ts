@@ -1,12 +1,12 @@
 import { type Account, Citizen } from '@paxon/citizen'
 import { systemClock } from '@paxon/messenger'
 import type { ClientList } from '@paxon/wire'
-import { type Circumstances, type RatedClient, ratesOf, type TeamUse, useOf, whyNoLimit } from './account-use.js'
-import type { Follower } from './follower.js'
-import { storeOf } from './history.js'
-import { areAllAsked, isBlind, pauseOf } from './live-scene.js'
-import { RefreshedAnswer } from './refreshed-answer.js'
-import { type RefusedTeam, refusedTeams } from './refused-writes.js'
+import { type Circumstances, type RatedClient, ratesOf, type TeamUse, useOf, whyNoLimit } from './account-use.ts'
+import type { Follower } from './follower.ts'
+import { storeOf } from './history.ts'
+import { areAllAsked, isBlind, pauseOf } from './live-scene.ts'
+import { RefreshedAnswer } from './refreshed-answer.ts'
+import { type RefusedTeam, refusedTeams } from './refused-writes.ts'
 
 /** The minimum interval between fetches of clients and accounts. */
 export const CLIENTS_MS = 2_000

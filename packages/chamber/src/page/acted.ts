@@ -1,12 +1,12 @@
 import { majorityOf } from '@paxon/wire'
-import type { Act } from '../acting/acts.js'
-import { type Play, perform } from '../acting/perform.js'
-import { TOURS, type TourName } from '../acting/tours.js'
-import { LINES_MAX, replayBook } from '../replay/book.js'
-import type { LetterInScene } from '../scene/events.js'
-import { asSentence, contents, explanation } from '../scene/explain.js'
-import { IDEAS } from '../scene/ideas.js'
-import { Recording } from '../scene/recording.js'
+import type { Act } from '../acting/acts.ts'
+import { type Play, perform } from '../acting/perform.ts'
+import { TOURS, type TourName } from '../acting/tours.ts'
+import { LINES_MAX, replayBook } from '../replay/book.ts'
+import type { LetterInScene } from '../scene/events.ts'
+import { asSentence, contents, explanation } from '../scene/explain.ts'
+import { IDEAS } from '../scene/ideas.ts'
+import { Recording } from '../scene/recording.ts'
 import {
   type Address,
   addressText,
@@ -16,13 +16,13 @@ import {
   parseAddress,
   STORY,
   STORY_FIELDS,
-} from './address.js'
-import { Drawing } from './drawing.js'
-import { button, byId, html } from './elements.js'
-import { showLegend } from './legend.js'
-import { showConditions, showLedgers, Words } from './panels.js'
-import { Player } from './player.js'
-import { type MenuItem, showMenu } from './popup-menu.js'
+} from './address.ts'
+import { Drawing } from './drawing.ts'
+import { button, byId, html } from './elements.ts'
+import { showLegend } from './legend.ts'
+import { showConditions, showLedgers, Words } from './panels.ts'
+import { Player } from './player.ts'
+import { type MenuItem, showMenu } from './popup-menu.ts'
 
 /** The initial caption of a manual run. */
 const NOTHING_YET = 'Choose a priest, and let it stand for president. Once it presides, ask it for a decree.'

@@ -1,6 +1,6 @@
-import { type Act, actText, parseAct } from '../acting/acts.js'
-import type { Play } from '../acting/perform.js'
-import { isTour, TOURS } from '../acting/tours.js'
+import { type Act, actText, parseAct } from '../acting/acts.ts'
+import type { Play } from '../acting/perform.ts'
+import { isTour, TOURS } from '../acting/tours.ts'
 
 /** The state in the URL fragment, which lets a link reproduce one step of a simulation. */
 export interface Address {

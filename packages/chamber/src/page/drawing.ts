@@ -1,8 +1,8 @@
 import { type Ballot, ballotText, compareBallots } from '@paxon/synod'
-import type { LetterInScene, SceneEvent } from '../scene/events.js'
-import { initialOf, shortened, shortNumber } from '../scene/labels.js'
-import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
-import { svg } from './elements.js'
+import type { LetterInScene, SceneEvent } from '../scene/events.ts'
+import { initialOf, shortened, shortNumber } from '../scene/labels.ts'
+import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.ts'
+import { svg } from './elements.ts'
 
 interface Point {
   readonly x: number

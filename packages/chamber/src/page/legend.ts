@@ -1,5 +1,5 @@
-import { IDEAS, type Idea } from '../scene/ideas.js'
-import { byId, html, svg } from './elements.js'
+import { IDEAS, type Idea } from '../scene/ideas.ts'
+import { byId, html, svg } from './elements.ts'
 
 /** Each row: the paper's term, the usual term, how it is drawn, and its icon's CSS class and SVG path. */
 const WORDS = [

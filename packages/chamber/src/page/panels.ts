@@ -1,10 +1,10 @@
 import { type BrokenInvariant, ballotText } from '@paxon/synod'
-import { headingOf, invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.js'
-import type { Idea } from '../scene/ideas.js'
-import { shortNumber } from '../scene/labels.js'
-import type { Recording } from '../scene/recording.js'
-import type { Scene } from '../scene/scene.js'
-import { byId, html } from './elements.js'
+import { headingOf, invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.ts'
+import type { Idea } from '../scene/ideas.ts'
+import { shortNumber } from '../scene/labels.ts'
+import type { Recording } from '../scene/recording.ts'
+import type { Scene } from '../scene/scene.ts'
+import { byId, html } from './elements.ts'
 
 /**
  * Shows whether the paper's safety conditions hold, and why.

@@ -1,5 +1,5 @@
-import type { Recording } from '../scene/recording.js'
-import { byId, html, svg } from './elements.js'
+import type { Recording } from '../scene/recording.ts'
+import { byId, html, svg } from './elements.ts'
 
 /** How long a step is shown, and the extra time per character of a new caption. */
 const STEP_MS = 1_100

@@ -1,4 +1,4 @@
-import { byId, html } from './elements.js'
+import { byId, html } from './elements.ts'
 
 export interface MenuItem {
   readonly label: string

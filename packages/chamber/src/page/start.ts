@@ -1,7 +1,7 @@
-import { ActedPage } from './acted.js'
-import { startLive } from './console/page.js'
-import { showLegend } from './legend.js'
-import { startTheme } from './theme.js'
+import { ActedPage } from './acted.ts'
+import { startLive } from './console/page.ts'
+import { showLegend } from './legend.ts'
+import { startTheme } from './theme.ts'
 
 // The entry point of both the console and the tours page.
 

@@ -1,4 +1,4 @@
-import { byId, html, svg } from './elements.js'
+import { byId, html, svg } from './elements.ts'
 
 const KEY = 'chamber-theme'
 

@@ -1,7 +1,7 @@
 import { type BookLine, lineProse, type MessageLine, type NumberedDecree, parseLine, text } from '@paxon/archive'
 import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
-import type { SceneEvent } from '../scene/events.js'
-import { Recording } from '../scene/recording.js'
+import type { SceneEvent } from '../scene/events.ts'
+import { Recording } from '../scene/recording.ts'
 
 /** Longer messagebooks (message traces) are truncated. */
 export const LINES_MAX = 20_000

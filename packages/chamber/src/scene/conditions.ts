@@ -8,10 +8,10 @@ import {
   compareBallots,
   maxVote,
 } from '@paxon/synod'
-import { asSentence } from './explain.js'
-import { IDEAS } from './ideas.js'
-import { listed } from './labels.js'
-import type { Scene } from './scene.js'
+import { asSentence } from './explain.ts'
+import { IDEAS } from './ideas.ts'
+import { listed } from './labels.ts'
+import type { Scene } from './scene.ts'
 
 /** A condition of the paper, whether it holds in a scene, and why. */
 export interface Verdict {

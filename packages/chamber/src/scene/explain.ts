@@ -1,7 +1,7 @@
 import { ballotText, sameBallot } from '@paxon/synod'
-import type { LetterInScene, SceneEvent } from './events.js'
-import type { Frame } from './recording.js'
-import type { Scene } from './scene.js'
+import type { LetterInScene, SceneEvent } from './events.ts'
+import type { Frame } from './recording.ts'
+import type { Scene } from './scene.ts'
 
 /**
  * Explains a step for a reader who does not know the protocol.

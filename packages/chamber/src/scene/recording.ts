@@ -1,7 +1,7 @@
 import type { BrokenInvariant } from '@paxon/synod'
-import type { SceneEvent } from './events.js'
-import type { Idea } from './ideas.js'
-import { after, emptyScene, type Scene } from './scene.js'
+import type { SceneEvent } from './events.ts'
+import type { Idea } from './ideas.ts'
+import { after, emptyScene, type Scene } from './scene.ts'
 
 /** One step on the timeline. */
 export interface Frame {

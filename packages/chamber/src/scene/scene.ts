@@ -1,5 +1,5 @@
 import { type Ballot, type BallotOnRecord, compareBallots, type Decree, sameBallot, sameDecree } from '@paxon/synod'
-import type { LetterInScene, SceneEvent } from './events.js'
+import type { LetterInScene, SceneEvent } from './events.ts'
 
 /** One decree in a ledger. */
 export interface Line {

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { BrowserContextOptions, Page } from 'playwright-core'
-import { perform, TOURS, type TourName } from '../../src/index.js'
-import { HOSTILE, hostileBook } from '../book.js'
-import { accessibilityFaults, inBrowser } from './in-browser.js'
+import { perform, TOURS, type TourName } from '../../src/index.ts'
+import { HOSTILE, hostileBook } from '../book.ts'
+import { accessibilityFaults, inBrowser } from './in-browser.ts'
 
 const ROOT = join(__dirname, '../../../..')
 const TOUR_MS_MAX = 120_000

@@ -5,8 +5,8 @@ import type { ClientList } from '@paxon/wire'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.js'
+import { HOSTILE } from '../book.ts'
+import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.ts'
 
 /** `parliament console` against `serve`, in a browser that trusts no extra certificate. */
 

@@ -9,9 +9,9 @@ import { Citizen } from '@paxon/citizen'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
-import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
+import { HOSTILE } from '../book.ts'
+import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.ts'
 
 const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
 

@@ -8,10 +8,10 @@ import { join } from 'node:path'
 import { chamberPages } from '@paxon/god'
 import type { Connection } from '@paxon/messenger'
 import { type CitizenReply, encodeReplies } from '@paxon/wire'
-import { FakeParliament, FakePriest, openPort } from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
+import { FakeParliament, FakePriest, openPort } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
 import { eventually } from '../../../../testing/eventually.js'
-import { inBrowser } from './in-browser.js'
+import { inBrowser } from './in-browser.ts'
 
 const ROOT = join(__dirname, '../../../..')
 const RATE = 2_000

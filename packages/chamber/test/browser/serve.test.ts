@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { accessibilityFaults, inWholeBrowser } from './in-browser.js'
+import { accessibilityFaults, inWholeBrowser } from './in-browser.ts'
 
 /** The live page under `serve`, in a browser that does not trust the charter's CA. */
 

@@ -1,5 +1,5 @@
 import { Chance } from '@paxon/simulator'
-import { type Act, type Play, perform, verdicts } from '../../src/index.js'
+import { type Act, type Play, perform, verdicts } from '../../src/index.ts'
 
 const SEEDS = 15
 const ACTS = 25

@@ -26,13 +26,13 @@ import {
   textOf,
   writeUrl,
 } from '@paxon/wire'
-import type { RollReply } from '../calls/call.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Parts } from '../parts.js'
-import { Premise } from '../premises.js'
-import type { Account, AccountSettings, Accounts, FinishRotationOptions } from './accounts.js'
-import { doubtsAbout, usesOf } from './older-secret.js'
-import { type Survey, survey } from './survey.js'
+import type { RollReply } from '../calls/call.ts'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.ts'
+import type { Parts } from '../parts.ts'
+import { Premise } from '../premises.ts'
+import type { Account, AccountSettings, Accounts, FinishRotationOptions } from './accounts.ts'
+import { doubtsAbout, usesOf } from './older-secret.ts'
+import { type Survey, survey } from './survey.ts'
 
 const OF_SETTINGS: OptionNames<AccountSettings> = { read: true, write: true, rate: true, bandwidth: true }
 const OF_FINISH: OptionNames<FinishRotationOptions> = { ...OF_EVERY_CALL, force: true, unusedForMs: true }

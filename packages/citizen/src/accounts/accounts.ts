@@ -1,4 +1,4 @@
-import type { CallOptions } from '../options.js'
+import type { CallOptions } from '../options.ts'
 
 /** An account's permissions and limits. Prefixes apply to keys and lock names, and `""` matches everything. */
 export interface AccountSettings {

@@ -1,6 +1,6 @@
 import { clientLabel, latestUses, programOf, timeText } from '@paxon/wire'
-import type { AccountUse } from './accounts.js'
-import type { Survey } from './survey.js'
+import type { AccountUse } from './accounts.ts'
+import type { Survey } from './survey.ts'
 
 // Combines the priests' reports on the use of an account's older secret during a rotation.
 

@@ -10,9 +10,9 @@ import {
   type Rotations,
   tryDecode,
 } from '@paxon/wire'
-import { askEach } from '../connection/ask-each.js'
-import type { SearchOptions } from '../connection/priest-search.js'
-import { anyOf } from '../signals.js'
+import { askEach } from '../connection/ask-each.ts'
+import type { SearchOptions } from '../connection/priest-search.ts'
+import { anyOf } from '../signals.ts'
 
 /** What the priests report about their clients and rights files. */
 export interface Survey {

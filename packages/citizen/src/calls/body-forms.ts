@@ -1,7 +1,7 @@
 import { asPlainJson, isAttachedForm } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
-import type { Call } from './call.js'
+import { BODY_BYTES_MAX } from '../defaults-and-limits.ts'
+import type { Call } from './call.ts'
 
 // A call's body is encoded before we know which priest will get it. It uses the compact "attached" form: JSON, followed
 // by its long strings as raw bytes. If the priest turns out to run another law than the built-in one, this file

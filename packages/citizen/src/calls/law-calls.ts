@@ -24,11 +24,11 @@ import {
   says,
   utf8,
 } from '@paxon/wire'
-import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
-import type { CallOptions, InquiryOptions } from '../options.js'
-import type { Eras } from '../premises.js'
-import type { Times } from '../scaled-timeouts.js'
-import type { Answer, Numbered, StateCopy } from './call.js'
+import { BODY_BYTES_MAX } from '../defaults-and-limits.ts'
+import type { CallOptions, InquiryOptions } from '../options.ts'
+import type { Eras } from '../premises.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import type { Answer, Numbered, StateCopy } from './call.ts'
 
 // Encodes a citizen's calls for the key-value law, and decodes its answers.
 

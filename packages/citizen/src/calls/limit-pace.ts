@@ -1,6 +1,6 @@
 import { UNACKED_ANSWERS_MAX } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
-import type { Call } from './call.js'
+import type { Call } from './call.ts'
 
 /** Lower bound on `window`, the number of writes allowed in flight. */
 const PACED_WRITES_MIN = 8

@@ -1,7 +1,7 @@
 import { encodeJson, type OnceRefusal, type Repeated, readOnceRefusal, type Tag, withTag } from '@paxon/law'
-import type { CallOptions } from '../options.js'
-import type { Answer } from './call.js'
-import type { LawCalls } from './law-calls.js'
+import type { CallOptions } from '../options.ts'
+import type { Answer } from './call.ts'
+import type { LawCalls } from './law-calls.ts'
 
 /** An HTTP request with an `Idempotency-Key`. Its writes take effect once, whichever priests repeat them. */
 export interface Once {

@@ -1,5 +1,5 @@
 import { isOutage, ParliamentError } from '@paxon/wire'
-import type { Call } from './call.js'
+import type { Call } from './call.ts'
 
 /** A time in which the parliament did not answer, in ms of the clock. */
 interface Outage {

@@ -1,4 +1,4 @@
-import { Premise } from '../premises.js'
+import { Premise } from '../premises.ts'
 
 const CURSORS_MAX = 256
 

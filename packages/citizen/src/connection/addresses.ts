@@ -1,6 +1,6 @@
 import { learntAddress } from '@paxon/messenger'
 import { hideCredentials, listOf, nameValue, ParliamentError } from '@paxon/wire'
-import { LEARNT_MAX } from '../defaults-and-limits.js'
+import { LEARNT_MAX } from '../defaults-and-limits.ts'
 
 /**
  * Parses priests' addresses, `ws://host:port` or `wss://host:port`, as given in a flag or an environment variable. Each

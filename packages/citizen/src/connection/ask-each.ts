@@ -1,7 +1,7 @@
 import { askOnePriest, isShutOut, type PriestAnswer } from '@paxon/messenger'
 import type { CitizenReply, CitizenRequest, PriestStatus } from '@paxon/wire'
-import { whenAborted } from '../signals.js'
-import type { SearchOptions } from './priest-search.js'
+import { whenAborted } from '../signals.ts'
+import type { SearchOptions } from './priest-search.ts'
 
 interface Question {
   readonly request: CitizenRequest

@@ -1,6 +1,6 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
-import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.js'
-import type { Overdue } from './overdue.js'
+import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.ts'
+import type { Overdue } from './overdue.ts'
 
 /** What a probe needs of its connection. */
 export interface Probed {

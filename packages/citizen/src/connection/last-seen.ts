@@ -1,6 +1,6 @@
 import { FIRST_LEVEL, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
-import type { Eras } from '../premises.js'
+import type { Eras } from '../premises.ts'
 
 /**
  * A restored parliament numbers its decrees from the Unix time in seconds times 2²¹, which has been above this since

@@ -1,6 +1,6 @@
-import { BUSY_CALLS, CALM_MS } from '../defaults-and-limits.js'
-import type { Times } from '../scaled-timeouts.js'
-import type { PriestConnection } from './priest-connection.js'
+import { BUSY_CALLS, CALM_MS } from '../defaults-and-limits.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import type { PriestConnection } from './priest-connection.ts'
 
 /** The inputs of {@link whereToMove}, for a client whose current priest works. */
 export interface Position {

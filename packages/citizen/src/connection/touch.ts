@@ -1,7 +1,7 @@
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
-import { type Moment, momentOf, msSince } from '../moment.js'
-import type { Times } from '../scaled-timeouts.js'
+import { type Moment, momentOf, msSince } from '../moment.ts'
+import type { Times } from '../scaled-timeouts.ts'
 
 export type TouchListener = (inTouch: boolean, reason: ParliamentError | null) => void
 

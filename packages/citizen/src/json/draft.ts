@@ -1,5 +1,5 @@
-import { DEPTH_MAX, type Fields, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
-import { groupBy, type Origin, shapeBelow } from './origins.js'
+import { DEPTH_MAX, type Fields, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.ts'
+import { groupBy, type Origin, shapeBelow } from './origins.ts'
 
 export type Path = readonly (string | number)[]
 

@@ -1,8 +1,8 @@
 import { exactJson, InexactJson, pathText } from '@paxon/law'
 import { badRequest, isThenable, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import { type Path, partsOf } from './draft.js'
-import { fingerprint } from './fingerprint.js'
-import { guardRounded, roundedIn } from './large-integers.js'
+import { type Path, partsOf } from './draft.ts'
+import { fingerprint } from './fingerprint.ts'
+import { guardRounded, roundedIn } from './large-integers.ts'
 
 /** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */
 export interface StandardSchema<Input = unknown, Output = Input> {

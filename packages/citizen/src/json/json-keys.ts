@@ -1,12 +1,12 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
-import type { Caller } from '../calls/caller.js'
-import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
-import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
-import { Attempt, type Tx } from '../keys/attempt.js'
-import { type ExpireOptions, expire } from '../keys/expire.js'
-import type { WriteOptions } from '../keys/fence.js'
-import { deleteKey, get } from '../keys/get-and-delete.js'
+import type { Caller } from '../calls/caller.ts'
+import { checkKeys, checkText, type Stored } from '../calls/law-calls.ts'
+import { type AtomicallyOptions, atomically } from '../keys/atomically.ts'
+import { Attempt, type Tx } from '../keys/attempt.ts'
+import { type ExpireOptions, expire } from '../keys/expire.ts'
+import type { WriteOptions } from '../keys/fence.ts'
+import { deleteKey, get } from '../keys/get-and-delete.ts'
 import {
   type Entry,
   type KeyEntry,
@@ -17,8 +17,8 @@ import {
   type Page,
   type PageOptions,
   page,
-} from '../keys/list.js'
-import { noteGet } from '../keys/plain-reads.js'
+} from '../keys/list.ts'
+import { noteGet } from '../keys/plain-reads.ts'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -26,21 +26,21 @@ import {
   type PutAllOptions,
   pairsOf,
   putAll,
-} from '../keys/put-all-and-delete-prefix.js'
-import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.js'
-import type { Deleted, Got, Put } from '../keys/results.js'
-import { TimeBudget } from '../keys/time-budget.js'
-import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
-import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
-import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
-import type { LastingOptions } from '../lasting/retry-loop.js'
-import type { Watched } from '../options.js'
-import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.js'
-import type { Mirror, MirrorOptions } from '../watches/mirror.js'
-import { type WaitForOptions, waitFor } from '../watches/wait-for.js'
-import { converted, topicFrom, type WatchOptions } from '../watches/watch.js'
-import type { WatchEvent } from '../watches/watch-event.js'
-import { yielding, yieldingItems } from '../yielding.js'
+} from '../keys/put-all-and-delete-prefix.ts'
+import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.ts'
+import type { Deleted, Got, Put } from '../keys/results.ts'
+import { TimeBudget } from '../keys/time-budget.ts'
+import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.ts'
+import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.ts'
+import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.ts'
+import type { LastingOptions } from '../lasting/retry-loop.ts'
+import type { Watched } from '../options.ts'
+import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.ts'
+import type { Mirror, MirrorOptions } from '../watches/mirror.ts'
+import { type WaitForOptions, waitFor } from '../watches/wait-for.ts'
+import { converted, topicFrom, type WatchOptions } from '../watches/watch.ts'
+import type { WatchEvent } from '../watches/watch-event.ts'
+import { yielding, yieldingItems } from '../yielding.ts'
 import {
   andThen,
   type Decoded,
@@ -49,9 +49,9 @@ import {
   jsonOf,
   type Soon,
   type StandardSchema,
-} from './json-codec.js'
-import { type JsonChange, TypedReader } from './typed-entries.js'
-import { TypedUpdate } from './typed-update.js'
+} from './json-codec.ts'
+import { type JsonChange, TypedReader } from './typed-entries.ts'
+import { TypedUpdate } from './typed-update.ts'
 
 /** Options of `json`. */
 export interface JsonOptions {

@@ -1,5 +1,5 @@
-import { type Path, partsOf } from './draft.js'
-import { DEPTH_MAX } from './fingerprint.js'
+import { type Path, partsOf } from './draft.ts'
+import { DEPTH_MAX } from './fingerprint.ts'
 
 // `JSON.parse` rounds integers above 2^53, such as the 64-bit ids that programs in other languages store.
 

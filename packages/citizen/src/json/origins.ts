@@ -1,4 +1,4 @@
-import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
+import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.ts'
 
 /**
  * Appends `step` to a shape. A shape is a path without array indexes, so it stays the same if a schema sorts an array.

@@ -1,7 +1,7 @@
 import { type Clock, warn } from '@paxon/messenger'
-import type { Entry } from '../keys/list.js'
-import type { WatchEvent } from '../watches/watch-event.js'
-import type { Decoded, InvalidValue, JsonCodec } from './json-codec.js'
+import type { Entry } from '../keys/list.ts'
+import type { WatchEvent } from '../watches/watch-event.ts'
+import type { Decoded, InvalidValue, JsonCodec } from './json-codec.ts'
 
 /** A change to a typed key. `deleted` distinguishes a deletion from a stored `null`. */
 export type JsonChange<Value> = { readonly key: string; readonly version: number } & (

@@ -1,11 +1,11 @@
 import { pathText } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { quoted } from '@paxon/wire'
-import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.js'
-import { agrees, fingerprint, isFields } from './fingerprint.js'
-import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.js'
-import { roundedIn } from './large-integers.js'
-import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
+import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.ts'
+import { agrees, fingerprint, isFields } from './fingerprint.ts'
+import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.ts'
+import { roundedIn } from './large-integers.ts'
+import { groupBy, isAmong, Origin, shapeBelow } from './origins.ts'
 
 /** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
 const PROBED_MAX = 32 * 1024 * 1024

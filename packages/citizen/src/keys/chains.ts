@@ -1,5 +1,5 @@
-import type { PetitionId } from '../calls/call.js'
-import type { Stored } from '../calls/law-calls.js'
+import type { PetitionId } from '../calls/call.ts'
+import type { Stored } from '../calls/law-calls.ts'
 
 // A chain pipelines updates of one key: each sends its write before the previous one is answered. "Chained writes" in
 // docs/internals/PROTOCOL.md explains why that is safe.

@@ -1,10 +1,10 @@
 import { attachedQuestion, EMPTY_QUESTION } from '@paxon/law'
 import { decodeTurnAnswer, TURN_KEYS_MAX } from '@paxon/wire'
-import { inTurn } from '../deadline.js'
-import type { CallOptions } from '../options.js'
-import { gotIn } from './get-and-delete.js'
-import type { Got } from './results.js'
-import type { BudgetParts, TimeBudget } from './time-budget.js'
+import { inTurn } from '../deadline.ts'
+import type { CallOptions } from '../options.ts'
+import { gotIn } from './get-and-delete.ts'
+import type { Got } from './results.ts'
+import type { BudgetParts, TimeBudget } from './time-budget.ts'
 
 /** What a turn lasts beyond twice the time that the last attempt would have needed, for a busy process or network. */
 const SPARE_MS = 100

@@ -1,13 +1,13 @@
 import { badRequest, nameValue, quoted } from '@paxon/wire'
-import { type Stored, storedIn } from '../calls/law-calls.js'
-import { Contender } from './contender.js'
-import { checkHeld, type WriteOptions } from './fence.js'
-import { get } from './get-and-delete.js'
-import type { QueueTicket } from './key-queues.js'
-import { TimeBudget } from './time-budget.js'
-import type { Updated, UpdateParts } from './updates.js'
-import { tryWrite, unchanged } from './write.js'
-import { termsOf } from './write-options.js'
+import { type Stored, storedIn } from '../calls/law-calls.ts'
+import { Contender } from './contender.ts'
+import { checkHeld, type WriteOptions } from './fence.ts'
+import { get } from './get-and-delete.ts'
+import type { QueueTicket } from './key-queues.ts'
+import { TimeBudget } from './time-budget.ts'
+import type { Updated, UpdateParts } from './updates.ts'
+import { tryWrite, unchanged } from './write.ts'
+import { termsOf } from './write-options.ts'
 
 /** Options of `expire`. */
 export interface ExpireOptions extends WriteOptions {

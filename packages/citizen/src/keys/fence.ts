@@ -1,8 +1,8 @@
 import { lockQuestion, readLockState } from '@paxon/law'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import { decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { stepOf } from '../deadline.js'
-import type { CallOptions } from '../options.js'
+import { decode, encode, type LawCalls } from '../calls/law-calls.ts'
+import { stepOf } from '../deadline.ts'
+import type { CallOptions } from '../options.ts'
 
 /** Options of every call that writes keys. */
 export interface WriteOptions extends CallOptions {

@@ -1,11 +1,11 @@
 import { attachedQuestion, readGetAnswer } from '@paxon/law'
-import type { Answer } from '../calls/call.js'
-import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
-import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import type { WriteOptions } from './fence.js'
-import type { Deleted, Got } from './results.js'
-import { passWrite } from './write.js'
-import { termsOf } from './write-options.js'
+import type { Answer } from '../calls/call.ts'
+import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.ts'
+import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.ts'
+import type { WriteOptions } from './fence.ts'
+import type { Deleted, Got } from './results.ts'
+import { passWrite } from './write.ts'
+import { termsOf } from './write-options.ts'
 
 export function get(calls: LawCalls, key: string, options?: InquiryOptions): Promise<Got> {
   const question = () => {

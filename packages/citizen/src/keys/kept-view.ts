@@ -1,7 +1,7 @@
 import { EMPTY_QUESTION } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { DEADLINE_MS } from '../defaults-and-limits.js'
-import type { CallOptions } from '../options.js'
+import { DEADLINE_MS } from '../defaults-and-limits.ts'
+import type { CallOptions } from '../options.ts'
 
 /**
  * A snapshot that a priest keeps in order to serve a list's later pages. It expires a minute after the last request.

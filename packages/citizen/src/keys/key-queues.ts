@@ -1,5 +1,5 @@
-import type { Era } from '../premises.js'
-import { Chain, type KeyState, type SentWrite } from './chains.js'
+import type { Era } from '../premises.ts'
+import { Chain, type KeyState, type SentWrite } from './chains.ts'
 
 export type { KeyState }
 

@@ -1,5 +1,5 @@
 import { badRequest, nameValue } from '@paxon/wire'
-import type { CallOptions } from '../options.js'
+import type { CallOptions } from '../options.ts'
 
 // A lease as programs see it, and as writes take it. locks/lease-renewer.ts keeps leases alive.
 

@@ -1,13 +1,13 @@
 import { attachedQuestion, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
-import type { StateCopy } from '../calls/call.js'
-import { checkKeys, decode, encode, type ListInquiry } from '../calls/law-calls.js'
-import type { Cursors } from '../calls/page-cursors.js'
-import { HELD_VIEW, LIFETIMES } from '../internal-options.js'
-import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import { restingOn } from '../premises.js'
-import { keepingView } from './kept-view.js'
+import type { StateCopy } from '../calls/call.ts'
+import { checkKeys, decode, encode, type ListInquiry } from '../calls/law-calls.ts'
+import type { Cursors } from '../calls/page-cursors.ts'
+import { HELD_VIEW, LIFETIMES } from '../internal-options.ts'
+import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.ts'
+import { restingOn } from '../premises.ts'
+import { keepingView } from './kept-view.ts'
 
 /** A key with its value. */
 export interface Entry<Value = string> {

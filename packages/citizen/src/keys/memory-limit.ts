@@ -1,10 +1,10 @@
 import { limitBody, limitPrefixBody, readLimitAnswer, readPrefixLimitAnswer } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { checkKeys, checkText, decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { askStatuses } from '../connection/ask-each.js'
-import type { SearchOptions } from '../connection/priest-search.js'
-import { type CallOptions, checkCall } from '../options.js'
+import { checkKeys, checkText, decode, encode, type LawCalls } from '../calls/law-calls.ts'
+import { askStatuses } from '../connection/ask-each.ts'
+import type { SearchOptions } from '../connection/priest-search.ts'
+import { type CallOptions, checkCall } from '../options.ts'
 
 /** The result of `limitMemory`. */
 export interface MemoryLimited {

@@ -1,6 +1,6 @@
 import type { ParliamentError } from '@paxon/wire'
-import { abortedError } from '../errors.js'
-import type { Watched } from '../options.js'
+import { abortedError } from '../errors.ts'
+import type { Watched } from '../options.ts'
 
 /** An inclusive range of decree numbers. */
 export interface Span {

@@ -1,12 +1,12 @@
 import type { CasCondition, IncrementResult } from '@paxon/law'
 import { badRequest, checkOptions } from '@paxon/wire'
-import { checkText, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
-import { limitsOn } from '../deadline.js'
-import { premisesOf } from '../premises.js'
-import type { WriteOptions } from './fence.js'
-import type { Put } from './results.js'
-import { type Has, passWrite, tryWrite } from './write.js'
-import { type KeyTtl, type PutOptions, termsOf } from './write-options.js'
+import { checkText, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
+import { limitsOn } from '../deadline.ts'
+import { premisesOf } from '../premises.ts'
+import type { WriteOptions } from './fence.ts'
+import type { Put } from './results.ts'
+import { type Has, passWrite, tryWrite } from './write.ts'
+import { type KeyTtl, type PutOptions, termsOf } from './write-options.ts'
 
 // Calls that write one key. Each describes its write for write.ts, and shapes the result.
 

@@ -1,4 +1,4 @@
-import type { Stored } from '../calls/law-calls.js'
+import type { Stored } from '../calls/law-calls.ts'
 
 // The result types of a citizen's basic calls.
 

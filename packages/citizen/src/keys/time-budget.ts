@@ -1,13 +1,13 @@
 import type { Clock } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import type { LawCalls } from '../calls/law-calls.js'
-import { onAbort } from '../calls/sending-and-retries.js'
-import { limitsIn, type StepOptions, stepOf, wholeMsOf } from '../deadline.js'
-import { abortedError } from '../errors.js'
-import type { CallOptions } from '../options.js'
-import { type Era, Premise, restingOn } from '../premises.js'
-import { retryPauseMs } from '../retry-backoff.js'
-import type { QueueTicket } from './key-queues.js'
+import type { LawCalls } from '../calls/law-calls.ts'
+import { onAbort } from '../calls/sending-and-retries.ts'
+import { limitsIn, type StepOptions, stepOf, wholeMsOf } from '../deadline.ts'
+import { abortedError } from '../errors.ts'
+import type { CallOptions } from '../options.ts'
+import { type Era, Premise, restingOn } from '../premises.ts'
+import { retryPauseMs } from '../retry-backoff.ts'
+import type { QueueTicket } from './key-queues.ts'
 
 /**
  * After this fraction of its deadline, a call stops waiting for other writers and fails. A write sent any later would

@@ -10,13 +10,13 @@ import {
   writesOfStep,
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
-import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
-import { limitsOn } from '../deadline.js'
-import { premisesOf } from '../premises.js'
-import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
-import { type Lease, leaseId } from './lease.js'
-import { noteWrite } from './plain-reads.js'
-import { termsOf } from './write-options.js'
+import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
+import { limitsOn } from '../deadline.ts'
+import { premisesOf } from '../premises.ts'
+import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.ts'
+import { type Lease, leaseId } from './lease.ts'
+import { noteWrite } from './plain-reads.ts'
+import { termsOf } from './write-options.ts'
 
 /** One operation of a transaction. It sees the changes of earlier steps. */
 export type TransactStep =

@@ -1,10 +1,10 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
-import { keyTtlFrom } from '../calls/law-calls.js'
-import { checkCall, OF_EVERY_CALL } from '../options.js'
-import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
-import { isLease, type Lease, leaseId } from './lease.js'
-import { type Lifetime, PERMANENT } from './write.js'
+import { keyTtlFrom } from '../calls/law-calls.ts'
+import { checkCall, OF_EVERY_CALL } from '../options.ts'
+import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.ts'
+import { isLease, type Lease, leaseId } from './lease.ts'
+import { type Lifetime, PERMANENT } from './write.ts'
 
 /** Options of `put`, `cas` and `update`. */
 export interface PutOptions extends WriteOptions {

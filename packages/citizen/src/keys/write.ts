@@ -13,12 +13,12 @@ import {
   type Transaction,
   type TransactOperation,
 } from '@paxon/law'
-import type { PetitionId } from '../calls/call.js'
-import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
-import type { CallOptions } from '../options.js'
-import type { SentWrite } from './chains.js'
-import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.js'
-import { noteWrite } from './plain-reads.js'
+import type { PetitionId } from '../calls/call.ts'
+import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/law-calls.ts'
+import type { CallOptions } from '../options.ts'
+import type { SentWrite } from './chains.ts'
+import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.ts'
+import { noteWrite } from './plain-reads.ts'
 
 // Describes a write of one key. `operationOf` chooses the law's operation for it, and `passWrite` sends that.
 // `lifetime` and `fence` (the locks that must be held) come from the call's options; see write-options.ts.

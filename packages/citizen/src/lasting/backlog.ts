@@ -1,6 +1,6 @@
 import type { KeyChange } from '@paxon/law'
 import { cursorOf, placeOf } from '@paxon/wire'
-import type { WatchEvent } from '../watches/watch-event.js'
+import type { WatchEvent } from '../watches/watch-event.ts'
 
 /** A backlog stops reading ahead at this many changes, or characters of values. */
 export const BACKLOG_CHANGES = 4_096

@@ -1,5 +1,5 @@
 import type { KeyChange } from '@paxon/law'
-import { BACKLOG_CHANGES, putsIn, type Room } from './backlog.js'
+import { BACKLOG_CHANGES, putsIn, type Room } from './backlog.ts'
 
 /** The resources that a batch used, each as a fraction of its limit. */
 export interface Load {

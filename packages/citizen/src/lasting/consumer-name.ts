@@ -1,12 +1,12 @@
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { lockLostError } from '../errors.js'
-import { wishFrom } from '../locks/lock-option-checks.js'
-import { lockStatus } from '../locks/lock-status.js'
-import type { Watched } from '../options.js'
-import type { Parts } from '../parts.js'
-import { anyOf, whenAborted } from '../signals.js'
-import type { Order } from './job.js'
-import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.js'
+import { lockLostError } from '../errors.ts'
+import { wishFrom } from '../locks/lock-option-checks.ts'
+import { lockStatus } from '../locks/lock-status.ts'
+import type { Watched } from '../options.ts'
+import type { Parts } from '../parts.ts'
+import { anyOf, whenAborted } from '../signals.ts'
+import type { Order } from './job.ts'
+import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.ts'
 
 // Detects two running consumers that have the same name but consume different keys. They would share one cursor, and
 // skip each other's changes. Storing the keys in the cursor would also catch stopped consumers, but released clients

@@ -8,13 +8,13 @@
  * in flight, since each depends on the cursor's version. Missing changes alone store nothing, as they may turn up.
  */
 import { cursorOf, ParliamentError, placeOf, quoted } from '@paxon/wire'
-import { get } from '../keys/get-and-delete.js'
-import { put } from '../keys/put-cas-increment.js'
-import { OwnLock } from '../locks/held-lock.js'
-import type { Parts } from '../parts.js'
-import { progressIn } from './backlog.js'
-import type { Job, Order } from './job.js'
-import { type AttemptLimits, retrying } from './retry-loop.js'
+import { get } from '../keys/get-and-delete.ts'
+import { put } from '../keys/put-cas-increment.ts'
+import { OwnLock } from '../locks/held-lock.ts'
+import type { Parts } from '../parts.ts'
+import { progressIn } from './backlog.ts'
+import type { Job, Order } from './job.ts'
+import { type AttemptLimits, retrying } from './retry-loop.ts'
 
 type Limits = Omit<AttemptLimits, 'failFast'>
 

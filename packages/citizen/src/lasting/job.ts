@@ -1,12 +1,12 @@
 import type { KeyChange } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
-import type { Tx } from '../keys/attempt.js'
-import type { Entry } from '../keys/list.js'
-import type { PlainReads } from '../keys/plain-reads.js'
-import type { HeldLock, OwnLock } from '../locks/held-lock.js'
-import type { Watched } from '../options.js'
-import { BatchSizes } from './batch-size.js'
-import type { LastingOptions } from './retry-loop.js'
+import type { Tx } from '../keys/attempt.ts'
+import type { Entry } from '../keys/list.ts'
+import type { PlainReads } from '../keys/plain-reads.ts'
+import type { HeldLock, OwnLock } from '../locks/held-lock.ts'
+import type { Watched } from '../options.ts'
+import { BatchSizes } from './batch-size.ts'
+import type { LastingOptions } from './retry-loop.ts'
 
 export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 export type OnGap = (state: { readonly decree: number; readonly entries: readonly Entry[] }, lock: HeldLock) => unknown

@@ -1,12 +1,12 @@
 import { warn } from '@paxon/messenger'
 import { ParliamentError, quoted } from '@paxon/wire'
-import { abortedError, lockedError, lockLostError } from '../errors.js'
-import { OwnLock } from '../locks/held-lock.js'
-import { wishFrom } from '../locks/lock-option-checks.js'
-import { endingOf, type LockParts, resultOf, type Work } from '../locks/work-under-locks.js'
-import { checkFunction } from '../options.js'
-import { whenAborted } from '../signals.js'
-import { checkLasting, type LastingOptions, type LoopParts, listenerOf, report, retrying } from './retry-loop.js'
+import { abortedError, lockedError, lockLostError } from '../errors.ts'
+import { OwnLock } from '../locks/held-lock.ts'
+import { wishFrom } from '../locks/lock-option-checks.ts'
+import { endingOf, type LockParts, resultOf, type Work } from '../locks/work-under-locks.ts'
+import { checkFunction } from '../options.ts'
+import { whenAborted } from '../signals.ts'
+import { checkLasting, type LastingOptions, type LoopParts, listenerOf, report, retrying } from './retry-loop.ts'
 
 /** Options of `lead`. */
 export interface LeadOptions extends LastingOptions {

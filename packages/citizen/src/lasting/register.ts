@@ -1,20 +1,20 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
-import type { LawCalls } from '../calls/law-calls.js'
-import { abortedError, closedError } from '../errors.js'
-import { NO_FENCE } from '../keys/fence.js'
-import { get } from '../keys/get-and-delete.js'
-import { isLease } from '../keys/lease.js'
-import { noteWrite } from '../keys/plain-reads.js'
-import type { Got } from '../keys/results.js'
-import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
-import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
-import { checkCall } from '../options.js'
-import { type Era, PREMISES, Premise, restingOn } from '../premises.js'
-import { anyOf, whenAborted } from '../signals.js'
-import type { OpenWatches } from '../watches/watch.js'
-import { yielding } from '../yielding.js'
+import type { LawCalls } from '../calls/law-calls.ts'
+import { abortedError, closedError } from '../errors.ts'
+import { NO_FENCE } from '../keys/fence.ts'
+import { get } from '../keys/get-and-delete.ts'
+import { isLease } from '../keys/lease.ts'
+import { noteWrite } from '../keys/plain-reads.ts'
+import type { Got } from '../keys/results.ts'
+import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.ts'
+import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.ts'
+import { checkCall } from '../options.ts'
+import { type Era, PREMISES, Premise, restingOn } from '../premises.ts'
+import { anyOf, whenAborted } from '../signals.ts'
+import type { OpenWatches } from '../watches/watch.ts'
+import { yielding } from '../yielding.ts'
 import {
   type AttemptLimits,
   checkLasting,
@@ -23,7 +23,7 @@ import {
   listenerOf,
   report,
   retrying,
-} from './retry-loop.js'
+} from './retry-loop.ts'
 
 /** A key that `register` keeps alive. */
 export interface Registration<Value = string> {

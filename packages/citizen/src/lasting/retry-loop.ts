@@ -1,12 +1,12 @@
 import { type Clock, warn } from '@paxon/messenger'
 import { type ErrorCode, mayHeal, type OptionNames, ParliamentError } from '@paxon/wire'
-import type { SearchOptions } from '../connection/priest-search.js'
-import { refuseFence } from '../keys/fence.js'
-import { outsideRuns } from '../keys/plain-reads.js'
-import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.js'
-import type { OrderlyEnd } from '../orderly-end.js'
-import { repeating } from '../repeating.js'
-import { anyOf } from '../signals.js'
+import type { SearchOptions } from '../connection/priest-search.ts'
+import { refuseFence } from '../keys/fence.ts'
+import { outsideRuns } from '../keys/plain-reads.ts'
+import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.ts'
+import type { OrderlyEnd } from '../orderly-end.ts'
+import { repeating } from '../repeating.ts'
+import { anyOf } from '../signals.ts'
 
 /** Options of `lead`, `register` and `consume`, which last through any outage. */
 export interface LastingOptions {

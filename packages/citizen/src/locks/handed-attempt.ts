@@ -8,11 +8,11 @@ import {
   withTag,
 } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import type { Answer } from '../calls/call.js'
-import { decode, type LawCalls } from '../calls/law-calls.js'
-import { type Once, petitionOnce, withPetition } from '../calls/once.js'
-import { vital } from '../deadline.js'
-import type { CallOptions } from '../options.js'
+import type { Answer } from '../calls/call.ts'
+import { decode, type LawCalls } from '../calls/law-calls.ts'
+import { type Once, petitionOnce, withPetition } from '../calls/once.ts'
+import { vital } from '../deadline.ts'
+import type { CallOptions } from '../options.ts'
 
 /** Renews a lease. @throws ParliamentError LEASE_ENDED if it has ended, or a lock was taken from it */
 type Renew = (lease: number, options: CallOptions) => Promise<unknown>

@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Clock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { onAbort } from '../calls/sending-and-retries.js'
-import { LockTakenError } from '../errors.js'
-import { momentOf, msSince } from '../moment.js'
-import { PREMISES, type Premises } from '../premises.js'
-import { type Claim, type KeptLease, LOST_AFTER } from './lease-renewer.js'
+import { onAbort } from '../calls/sending-and-retries.ts'
+import { LockTakenError } from '../errors.ts'
+import { momentOf, msSince } from '../moment.ts'
+import { PREMISES, type Premises } from '../premises.ts'
+import { type Claim, type KeptLease, LOST_AFTER } from './lease-renewer.ts'
 
 /** A lock that this program holds. */
 export interface HeldLock {

@@ -1,10 +1,10 @@
-import { RESTORED_FROM } from '../connection/last-seen.js'
-import { limitsIn } from '../deadline.js'
-import { type CallOptions, checkCall } from '../options.js'
-import type { Premise } from '../premises.js'
-import type { LockEvent, OpenWatches } from '../watches/watch.js'
-import type { OwnPlace } from './held-lock.js'
-import { checkLockName } from './lock-option-checks.js'
+import { RESTORED_FROM } from '../connection/last-seen.ts'
+import { limitsIn } from '../deadline.ts'
+import { type CallOptions, checkCall } from '../options.ts'
+import type { Premise } from '../premises.ts'
+import type { LockEvent, OpenWatches } from '../watches/watch.ts'
+import type { OwnPlace } from './held-lock.ts'
+import { checkLockName } from './lock-option-checks.ts'
 
 /** The leader of an election, that is, the holder of its lock. */
 export interface Leader {

@@ -1,9 +1,9 @@
 import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
 import { badRequest, checkMs, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
-import { checkText } from '../calls/law-calls.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../scaled-timeouts.js'
-import { ttlFrom } from './lease-renewer.js'
+import { checkText } from '../calls/law-calls.ts'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import { ttlFrom } from './lease-renewer.ts'
 
 /** `shared` is for readers, who can hold a lock together. A lock is never held in both modes at the same time. */
 export type LockMode = 'exclusive' | 'shared'

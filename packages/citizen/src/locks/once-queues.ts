@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { whenAborted } from '../signals.js'
+import { whenAborted } from '../signals.ts'
 
 /** The outcome that a finishing `runOnce` call reports to the calls queued behind it in this citizen. */
 export type Parting =

@@ -1,9 +1,9 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Citizen } from '../citizen.js'
-import type { Span } from '../keys/own-writes.js'
-import type { Watched } from '../options.js'
-import type { HistoryChange } from '../watches/history.js'
-import { type PlanOptions, progressKind } from './plan.js'
+import type { Citizen } from '../citizen.ts'
+import type { Span } from '../keys/own-writes.ts'
+import type { Watched } from '../options.ts'
+import type { HistoryChange } from '../watches/history.ts'
+import { type PlanOptions, progressKind } from './plan.ts'
 
 // The history does not record which decrees belong to one command (a "burst"), so this module guesses that from their
 // authors and timestamps.

@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { UNCONFIRMED_AFTER_MS } from '../defaults-and-limits.js'
+import { UNCONFIRMED_AFTER_MS } from '../defaults-and-limits.ts'
 
 export interface FirstStateOptions {
   readonly clock: Clock

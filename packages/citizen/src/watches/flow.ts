@@ -1,4 +1,4 @@
-import type { Times } from '../scaled-timeouts.js'
+import type { Times } from '../scaled-timeouts.ts'
 
 /** This many changes in quick succession count as a steady flow. */
 const CHANGES_MIN = 2

@@ -1,5 +1,5 @@
 import { EVENT_ROOM_BYTES } from '@paxon/wire'
-import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.js'
+import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.ts'
 
 /**
  * Buffers a watch's events until the program reads them. The priest may send only as many bytes as still fit (its

@@ -1,9 +1,9 @@
 import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, type Level, nameValue, ParliamentError } from '@paxon/wire'
-import { abortedError } from '../errors.js'
-import { type Moment, msSince } from '../moment.js'
-import type { CallOptions } from '../options.js'
-import type { WatchEvent } from './watch-event.js'
+import { abortedError } from '../errors.ts'
+import { type Moment, msSince } from '../moment.ts'
+import type { CallOptions } from '../options.ts'
+import type { WatchEvent } from './watch-event.ts'
 
 /** Options of `mirror`. */
 export interface MirrorOptions extends CallOptions {

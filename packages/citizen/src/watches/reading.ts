@@ -1,12 +1,12 @@
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import { ParliamentError, type Topic } from '@paxon/wire'
-import { onAbort } from '../calls/sending-and-retries.js'
-import type { LastSeen } from '../connection/last-seen.js'
-import { abortedError, closedError } from '../errors.js'
-import { Inbox } from './inbox.js'
-import type { News } from './news.js'
-import { type Kind, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
-import type { WatchFeed } from './watch-feed.js'
+import { onAbort } from '../calls/sending-and-retries.ts'
+import type { LastSeen } from '../connection/last-seen.ts'
+import { abortedError, closedError } from '../errors.ts'
+import { Inbox } from './inbox.ts'
+import type { News } from './news.ts'
+import { type Kind, notServed, type Subscriber, type WatchRequest } from './subscriber.ts'
+import type { WatchFeed } from './watch-feed.ts'
 
 export interface ReadingOptions {
   readonly topic: Topic

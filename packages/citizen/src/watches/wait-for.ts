@@ -1,7 +1,7 @@
 import { badRequest, isThenable, ParliamentError } from '@paxon/wire'
-import { abortedError } from '../errors.js'
-import { type CallOptions, checkCall, checkFunction } from '../options.js'
-import type { Mirror } from './mirror.js'
+import { abortedError } from '../errors.ts'
+import { type CallOptions, checkCall, checkFunction } from '../options.ts'
+import type { Mirror } from './mirror.ts'
 
 /** Options of `waitFor`. */
 export interface WaitForOptions extends CallOptions {

@@ -1,5 +1,5 @@
 import type { KeyChange } from '@paxon/law'
-import type { Entry } from '../keys/list.js'
+import type { Entry } from '../keys/list.ts'
 
 /** An event of a watch, as of its `decree`. To resume after it, give its `cursor` as the option `after`. */
 export type WatchEvent<Value = string, Change = KeyChange> =

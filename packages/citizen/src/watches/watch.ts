@@ -9,18 +9,18 @@ import {
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, countedPlaceOf, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
-import type { ListInquiry } from '../calls/law-calls.js'
-import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
-import type { LastSeen } from '../connection/last-seen.js'
-import { vital } from '../deadline.js'
-import { EACH_BEFORE, RELAYED } from '../internal-options.js'
-import { type Entry, type Page, pageOf, readPage } from '../keys/list.js'
-import type { Watched } from '../options.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../scaled-timeouts.js'
-import { yieldingItems } from '../yielding.js'
-import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
-import { type EventMaker, LiveWatch } from './live-watch.js'
+import type { ListInquiry } from '../calls/law-calls.ts'
+import { checkKeys, decode, type LawCalls } from '../calls/law-calls.ts'
+import type { LastSeen } from '../connection/last-seen.ts'
+import { vital } from '../deadline.ts'
+import { EACH_BEFORE, RELAYED } from '../internal-options.ts'
+import { type Entry, type Page, pageOf, readPage } from '../keys/list.ts'
+import type { Watched } from '../options.ts'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import { yieldingItems } from '../yielding.ts'
+import { type HistoryOptions, historyOf, type KeyHistory } from './history.ts'
+import { type EventMaker, LiveWatch } from './live-watch.ts'
 import {
   type Confirmed,
   KeyMirror,
@@ -28,13 +28,13 @@ import {
   type Mirror,
   type MirrorEvent,
   type MirrorOptions,
-} from './mirror.js'
-import { type EachBefore, type PastEntry, type PastOptions, PastReading } from './past.js'
-import type { ReadingOptions } from './reading.js'
-import type { Piece } from './state-pages.js'
-import { KINDS, type Kind, notServed } from './subscriber.js'
-import type { WatchEvent } from './watch-event.js'
-import type { WatchFeed } from './watch-feed.js'
+} from './mirror.ts'
+import { type EachBefore, type PastEntry, type PastOptions, PastReading } from './past.ts'
+import type { ReadingOptions } from './reading.ts'
+import type { Piece } from './state-pages.ts'
+import { KINDS, type Kind, notServed } from './subscriber.ts'
+import type { WatchEvent } from './watch-event.ts'
+import type { WatchFeed } from './watch-feed.ts'
 
 /** Options of `watch`. */
 export interface WatchOptions {

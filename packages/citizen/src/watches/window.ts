@@ -1,5 +1,5 @@
 import { ALL_WATCHES, type CitizenRequest, EVENT_ROOM_BYTES, WINDOW_BYTES } from '@paxon/wire'
-import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
+import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.ts'
 
 /**
  * Flow control for all watches of one connection. It keeps about `aheadMs` worth of data in flight, since more would

@@ -1,10 +1,10 @@
 import { type AccountSettings, Citizen, type ParliamentError, Withdrawal } from '@paxon/citizen'
 import { endBody, putBody } from '@paxon/law'
 import { isAccountLimit } from '@paxon/wire'
-import { settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import { samplesOf } from '../../../../testing/scrape.js'
+import { settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import { samplesOf } from '../../../../testing/scrape.ts'
 
 let island: RightsIsland
 let admin: Citizen

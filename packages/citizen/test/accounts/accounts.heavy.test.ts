@@ -10,10 +10,10 @@ import {
   unlockBody,
 } from '@paxon/law'
 import { readUrl } from '@paxon/wire'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { samplesOf } from '../../../../testing/scrape.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.ts'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { samplesOf } from '../../../../testing/scrape.ts'
 
 const BILLING = { write: ['billing/', 'jobs/'], read: ['cfg/'] }
 const SOON = { deadlineMs: 1_500 }

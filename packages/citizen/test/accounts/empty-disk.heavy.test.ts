@@ -1,6 +1,6 @@
 import { LATEST_LEVEL } from '@paxon/law'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET, secretOf } from '../../../../testing/citizen/rights-island.ts'
 
 /** A priest that has no law yet, or knows that it lags, calls no secret wrong. */
 

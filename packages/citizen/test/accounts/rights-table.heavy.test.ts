@@ -2,10 +2,10 @@ import { Citizen } from '@paxon/citizen'
 import { getQuestion, putBody, stealBody, unlockBody } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
 import { LEVELS, type ParliamentError } from '@paxon/wire'
-import { settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
-import { HttpIsland } from '../../../../testing/http/http-island.js'
-import { ROUTES } from '../../../../testing/internals.js'
+import { settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.ts'
+import { HttpIsland } from '../../../../testing/http/http-island.ts'
+import { ROUTES } from '../../../../testing/internals.ts'
 
 /** Every request against every kind of right. All keys and locks of the rows begin with `a/`. */
 

@@ -1,8 +1,8 @@
 import type { Citizen } from '@paxon/citizen'
 import { renewQuestion } from '@paxon/law'
 import { textOf } from '@paxon/wire'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 
 /** What becomes of the locks and keys that a service has under a prefix when that prefix is taken from it. */
 

@@ -2,11 +2,11 @@ import { BODY_BYTES_MAX } from '@paxon/citizen'
 import { endBody, getQuestion, KeyValueLaw, listQuestion, putBody, renewQuestion } from '@paxon/law'
 import { Priest } from '@paxon/priest'
 import { type CitizenReply, CLOSE, LEVELS, textOf, utf8 } from '@paxon/wire'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
-import { FAULT_PAUSE_MS } from '../../../../testing/internals.js'
-import { CountingLaw } from '../../../../testing/law/helpers.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.ts'
+import { FAULT_PAUSE_MS } from '../../../../testing/internals.ts'
+import { CountingLaw } from '../../../../testing/law/helpers.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
 
 const PREFIXES = { billing: { read: ['cfg/'], write: ['billing/'] }, shop: { write: ['shop/'] } }
 const left = 5_000

@@ -1,7 +1,7 @@
 import type { AccountAccess, Citizen } from '@paxon/citizen'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
-import type { Host } from '../../../../testing/priest/host.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
 
 const UNUSED = { unusedForMs: 10_000 }
 

@@ -5,8 +5,8 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@
 import type { CallEvent } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import { traceCalls } from '../../../../examples/tracing/spans.js'
-import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 

@@ -5,10 +5,10 @@ import type { Citizen } from '@paxon/citizen'
 import { callBody, type DefinedLaw, defineLaw, type LawFunctions, Refused, type State } from '@paxon/law'
 import { TestParliament } from '@paxon/simulator'
 import ExampleBank from '../../../../examples/own-law/bank.js'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { Bank } from '../../../../testing/law/bank.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { Bank } from '../../../../testing/law/bank.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const Later = defineLaw({ ...Bank, commands: { ...Bank.commands, gift: Bank.commands.deposit } })

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { errorReply, FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
+import { errorReply, FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
 
 /** What happens to one request at a priest. */
 type Fate =

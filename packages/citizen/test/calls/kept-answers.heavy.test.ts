@@ -1,6 +1,6 @@
 import type { Citizen } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const ALL = ['alpha', 'beta', 'gamma']
 const KEPT_MS = 12_000

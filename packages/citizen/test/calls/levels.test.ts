@@ -1,6 +1,6 @@
 import type { Citizen } from '@paxon/citizen'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Calls that need a higher feature level than the parliament has. */
 

@@ -1,10 +1,10 @@
 import { ParliamentError, ROUND_TRIP_MS } from '@paxon/wire'
-import { World } from '../../../../testing/citizen/world.js'
-import { Call, OwnSession } from '../../src/calls/call.js'
-import { SendQueue } from '../../src/calls/send-queue.js'
-import { LastSeen } from '../../src/connection/last-seen.js'
-import { PriestConnection } from '../../src/connection/priest-connection.js'
-import { timesFor } from '../../src/scaled-timeouts.js'
+import { World } from '../../../../testing/citizen/world.ts'
+import { Call, OwnSession } from '../../src/calls/call.ts'
+import { SendQueue } from '../../src/calls/send-queue.ts'
+import { LastSeen } from '../../src/connection/last-seen.ts'
+import { PriestConnection } from '../../src/connection/priest-connection.ts'
+import { timesFor } from '../../src/scaled-timeouts.ts'
 
 const LIMIT = new ParliamentError('OVERLOADED', 'billing is limited', 'none', { reason: 'account-limit' })
 const DEADLINE_MS = 10_000

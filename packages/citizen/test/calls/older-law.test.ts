@@ -1,6 +1,6 @@
-import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import type { Citizen } from '../../src/index.js'
+import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import type { Citizen } from '../../src/index.ts'
 
 const many = Array.from({ length: 100 }, (_, i) => ({ put: `key ${i}`, value: 'x'.repeat(1_000) }))
 

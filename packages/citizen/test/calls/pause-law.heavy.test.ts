@@ -1,8 +1,8 @@
 import type { CitizenRequest } from '@paxon/wire'
-import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.js'
-import { Gift, setUp } from '../../../../testing/citizen/deployed-bank.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.ts'
+import { Gift, setUp } from '../../../../testing/citizen/deployed-bank.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
 
 const CALLS = [
   ['pauseLaw', 'resumeLaw'],

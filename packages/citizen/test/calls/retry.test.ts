@@ -5,8 +5,8 @@ import {
   FakePriest,
   onePriest,
   type Script,
-} from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
 
 const isOf = (type: CitizenRequest['type']) => (request: CitizenRequest) => request.type === type
 

@@ -6,15 +6,15 @@ import {
   FakePriest,
   forwardsTo,
   onePriest,
-} from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
-import { endsInTime } from '../../../../testing/cost.js'
-import { Call, OwnSession } from '../../src/calls/call.js'
-import { SendQueue } from '../../src/calls/send-queue.js'
-import { LastSeen } from '../../src/connection/last-seen.js'
-import { PriestConnection } from '../../src/connection/priest-connection.js'
-import type { Citizen } from '../../src/index.js'
-import { timesFor } from '../../src/scaled-timeouts.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
+import { endsInTime } from '../../../../testing/cost.ts'
+import { Call, OwnSession } from '../../src/calls/call.ts'
+import { SendQueue } from '../../src/calls/send-queue.ts'
+import { LastSeen } from '../../src/connection/last-seen.ts'
+import { PriestConnection } from '../../src/connection/priest-connection.ts'
+import type { Citizen } from '../../src/index.ts'
+import { timesFor } from '../../src/scaled-timeouts.ts'
 
 describe('OwnSession', () => {
   test('acked is the largest number up to which all petitions are settled', () => {

@@ -1,9 +1,9 @@
 import type { Citizen } from '@paxon/citizen'
 import { type Law, voidingBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const many = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i))

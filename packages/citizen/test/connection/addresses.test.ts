@@ -1,5 +1,5 @@
-import { AddressBook } from '../../src/connection/addresses.js'
-import { addressesFrom, Citizen } from '../../src/index.js'
+import { AddressBook } from '../../src/connection/addresses.ts'
+import { addressesFrom, Citizen } from '../../src/index.ts'
 
 describe('addressesFrom', () => {
   test('keeps the order, drops repeats, and gives each address one spelling', () => {

@@ -1,8 +1,8 @@
 import { type Clock, type Listener, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { encodeReplies, utf8 } from '@paxon/wire'
-import { FakeParliament, FakePriest, openPort, serving } from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
-import { type CallOptions, Citizen } from '../../src/index.js'
+import { FakeParliament, FakePriest, openPort, serving } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
+import { type CallOptions, Citizen } from '../../src/index.ts'
 
 /**
  * A program that computes without a pause reads nothing meanwhile. Priest and citizen share the event loop here, which

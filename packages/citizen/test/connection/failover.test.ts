@@ -1,5 +1,5 @@
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Citizens look for a priest that can answer, with real priests in memory. */
 

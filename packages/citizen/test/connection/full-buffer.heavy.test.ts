@@ -1,5 +1,5 @@
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** A client at the president with a full socket buffer. One of its uploads is answered, and the others are aborted. */
 async function withBacklog(bytesPerMs: number) {

@@ -8,11 +8,11 @@ import {
   type Script,
   serving,
   withoutPresident,
-} from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
-import { Link } from '../../src/connection/link.js'
-import type { PriestConnection } from '../../src/connection/priest-connection.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
+import { Link } from '../../src/connection/link.ts'
+import type { PriestConnection } from '../../src/connection/priest-connection.ts'
 
 function setUp(options: FakePriestOptions = {}) {
   const world = new World()

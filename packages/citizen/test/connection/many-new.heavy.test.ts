@@ -1,7 +1,7 @@
 import { CONNECTION_RATE_OF_HOST } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { drawer } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { drawer } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** More clients start at one address than the limit on new connections admits at once. */
 async function crowd(deadlineMs: number) {

@@ -1,7 +1,7 @@
 import type { CitizenReply, CitizenRequest } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest, forwardsTo } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { Citizen } from '../../src/index.js'
+import { errorReply, FakeParliament, FakePriest, forwardsTo } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { Citizen } from '../../src/index.ts'
 
 /** Answers inquiries from a law that has come to this decree. */
 const asOf =

@@ -1,4 +1,4 @@
-import { type Position, whereToMove } from '../../src/connection/moving-nearer.js'
+import { type Position, whereToMove } from '../../src/connection/moving-nearer.ts'
 
 const busy: Position = {
   load: 'busy',

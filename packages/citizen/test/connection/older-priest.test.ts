@@ -1,6 +1,6 @@
 import { CLOSE, upgradeText } from '@paxon/wire'
-import { FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
+import { FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
 
 const closesWith =
   (reason: string): Script =>

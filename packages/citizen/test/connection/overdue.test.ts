@@ -1,4 +1,4 @@
-import { NOTHING_ASKED, type Waiting, whenOverdue } from '../../src/connection/overdue.js'
+import { NOTHING_ASKED, type Waiting, whenOverdue } from '../../src/connection/overdue.ts'
 
 const NEVER = Number.POSITIVE_INFINITY
 const NONE = Number.NEGATIVE_INFINITY

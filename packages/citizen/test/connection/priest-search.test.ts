@@ -1,8 +1,8 @@
 import type { Network } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
-import { FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import type { Citizen, CitizenOptions } from '../../src/index.js'
+import { FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import type { Citizen, CitizenOptions } from '../../src/index.ts'
 
 const OTHER = 'f'.repeat(32)
 const key = { key: 'a' }

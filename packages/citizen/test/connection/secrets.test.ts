@@ -1,8 +1,8 @@
 import { AuthenticatedNetwork, type Connection, nodeMac } from '@paxon/messenger'
 import { decodeRequests, encodeReplies } from '@paxon/wire'
-import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { Citizen } from '../../src/index.js'
+import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { Citizen } from '../../src/index.ts'
 
 const SECRET = 'open sesame, please'
 

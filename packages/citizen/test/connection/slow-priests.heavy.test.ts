@@ -1,7 +1,7 @@
 import type { CitizenRequest, ErrorCode } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.js'
-import { World } from '../../../../testing/citizen/world.js'
-import type { Citizen } from '../../src/index.js'
+import { errorReply, FakeParliament, FakePriest, type Script } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
+import type { Citizen } from '../../src/index.ts'
 
 /** Priests that do not answer, or too late, while no single call waits long enough to be overdue. */
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import type { CitizenOptions } from '@paxon/citizen'
 import { order } from '../../../../examples/inventory/order.js'
-import { badDay } from '../../../../testing/citizen/bad-day.js'
-import { blockOf, textOf } from '../../../../testing/citizen/manual.js'
+import { badDay } from '../../../../testing/citizen/bad-day.ts'
+import { blockOf, textOf } from '../../../../testing/citizen/manual.ts'
 
 /**
  * The consumers, which need the history for themselves, and the examples that play a story of their own. The other

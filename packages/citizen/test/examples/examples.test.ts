@@ -1,7 +1,7 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { order } from '../../../../examples/inventory/order.js'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** What the examples are made of, when something fails. The programs themselves run in checks/installed.test.ts. */
 

@@ -1,5 +1,5 @@
-import { calmDay } from '../../../../testing/citizen/bad-day.js'
-import { moduleOf, textOf } from '../../../../testing/citizen/manual.js'
+import { calmDay } from '../../../../testing/citizen/bad-day.ts'
+import { moduleOf, textOf } from '../../../../testing/citizen/manual.ts'
 
 /** The examples that repeat a program's work spare whatever makes it fail. */
 

@@ -1,5 +1,5 @@
-import { run, textOf } from '../../../../testing/citizen/manual.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { run, textOf } from '../../../../testing/citizen/manual.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 /** Runs the lines of MOVING. */
 

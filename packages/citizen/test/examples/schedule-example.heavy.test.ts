@@ -1,6 +1,6 @@
 import { runDue } from '../../../../examples/schedule/run-due.js'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const HOUR = 3_600_000

@@ -1,8 +1,8 @@
 import type { HeldLock } from '@paxon/citizen'
 import { type Clock, MemoryNetwork } from '@paxon/messenger'
-import { badDay, calmDay } from '../../../../testing/citizen/bad-day.js'
-import { blockOf, moduleOf } from '../../../../testing/citizen/manual.js'
-import { aborted } from '../../../../testing/citizen/two-programs.js'
+import { badDay, calmDay } from '../../../../testing/citizen/bad-day.ts'
+import { blockOf, moduleOf } from '../../../../testing/citizen/manual.ts'
+import { aborted } from '../../../../testing/citizen/two-programs.ts'
 
 /** examples/work, as TASKS starts it. */
 

@@ -3,10 +3,10 @@ import { type Citizen, InvalidValue, type JsonKeys, type StandardSchema } from '
 import { MemoryNetwork } from '@paxon/messenger'
 import * as v from 'valibot'
 import { z } from 'zod'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const Flag = z.object({ on: z.boolean() })

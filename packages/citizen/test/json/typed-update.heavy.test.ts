@@ -2,8 +2,8 @@ import { type Citizen, InvalidValue, type StandardSchema } from '@paxon/citizen'
 import * as fc from 'fast-check'
 import * as v from 'valibot'
 import { z } from 'zod'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 let island: Island
 let citizen: Citizen

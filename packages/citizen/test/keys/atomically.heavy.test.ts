@@ -1,7 +1,7 @@
-import { errorReply, FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
-import type { AtomicallyOptions, Citizen, Tx } from '../../src/index.js'
+import { errorReply, FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
+import type { AtomicallyOptions, Citizen, Tx } from '../../src/index.ts'
 
 const BAD = { code: 'BAD_REQUEST', outcome: 'none' }
 

@@ -1,7 +1,7 @@
 import type { Citizen, ParliamentError, Tx } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** The error of an `update`, `expire` or `atomically` that runs out of time names the real cause. */
 

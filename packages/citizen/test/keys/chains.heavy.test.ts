@@ -1,9 +1,9 @@
 import type { Citizen, CitizenOptions } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const ROUND_TRIP_MS = 40
 const plusOne = (old: string | null) => String(Number(old ?? 0) + 1)

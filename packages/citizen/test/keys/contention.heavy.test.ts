@@ -1,10 +1,10 @@
 import type { Citizen, Tx } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { Contender } from '../../src/keys/contender.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { Contender } from '../../src/keys/contender.ts'
 
 /** Calls that compete for a key each get their turn. */
 

@@ -1,4 +1,4 @@
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 test('a quota is exact, and a stock never goes negative, however many callers compete', async () => {
   const { ada, bob, soon, read } = await twoPrograms()

@@ -1,9 +1,9 @@
 import { InvalidValue } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { z } from 'zod'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const REFUSED = { code: 'BAD_REQUEST', outcome: 'none' }
 const GONE = { decree: expect.any(Number), value: null, version: null }

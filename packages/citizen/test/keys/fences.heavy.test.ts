@@ -1,6 +1,6 @@
 import type { Citizen, WriteOptions } from '@paxon/citizen'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 const LOST = { code: 'LEASE_ENDED', outcome: 'none' }
 /** A call warns only once in a process of the fields `name` and `token`, which are no options of it. */

@@ -1,4 +1,4 @@
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 /** Each list that begins after another write needs a view of its own at the priest. */
 

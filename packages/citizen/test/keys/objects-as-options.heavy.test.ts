@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 /** Whatever the library hands out may be passed as the options of a call, and often that compiles. */
 

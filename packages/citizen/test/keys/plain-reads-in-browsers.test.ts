@@ -1,6 +1,6 @@
 import { TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import type { Tx } from '../../src/index.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import type { Tx } from '../../src/index.ts'
 
 jest.mock('@paxon/messenger', () => ({ ...jest.requireActual('@paxon/messenger'), asyncStorage: () => null }))
 

@@ -1,8 +1,8 @@
 import type { Citizen, Tx } from '@paxon/citizen'
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.ts'
 
 /** What becomes of a `citizen.get` within the function of `atomically` or `consume`. */
 

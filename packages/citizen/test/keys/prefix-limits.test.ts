@@ -1,5 +1,5 @@
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 
 let island: RightsIsland
 afterEach(() => island.closeCitizens())

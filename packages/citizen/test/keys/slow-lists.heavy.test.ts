@@ -1,7 +1,7 @@
 import { HELD_VIEW } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { blockOf, run } from '../../../../testing/citizen/manual.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { blockOf, run } from '../../../../testing/citizen/manual.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** A page has up to 1 MiB, so five of these keys. */
 const KEYS = Array.from({ length: 8 }, (_, i) => `users/${i}`)

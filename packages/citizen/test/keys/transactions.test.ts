@@ -1,5 +1,5 @@
-import { onePriest } from '../../../../testing/citizen/fake-priest.js'
-import { failure } from '../../../../testing/citizen/world.js'
+import { onePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { failure } from '../../../../testing/citizen/world.ts'
 
 test('transact carries out all steps or none of them, in one decree', async () => {
   const { world, citizen } = onePriest()

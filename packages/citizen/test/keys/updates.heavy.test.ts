@@ -5,9 +5,9 @@ import {
   FakePriest,
   type Petition,
   type Script,
-} from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import type { Citizen } from '../../src/index.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import type { Citizen } from '../../src/index.ts'
 
 function setUp(delayMs = 0) {
   const world = new World(delayMs)

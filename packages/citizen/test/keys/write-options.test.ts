@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { termsOf, WRITE_OPTIONS, type WriteCall } from '../../src/keys/write-options.js'
+import { termsOf, WRITE_OPTIONS, type WriteCall } from '../../src/keys/write-options.ts'
 
 test('the reference has the table of the code', () => {
   const page = readFileSync(join(__dirname, '../../../../docs/reference/CALLS.md'), 'utf8').replaceAll('`', '')

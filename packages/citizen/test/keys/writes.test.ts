@@ -1,7 +1,7 @@
 import { judgeHealth } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 test('a memory limit above half of the smallest heap is set with a warning, also while a priest is down', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

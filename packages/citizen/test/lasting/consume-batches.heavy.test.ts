@@ -1,5 +1,5 @@
 import { type ConsumeOptions, type KeyChange, ParliamentError, type Tx } from '@paxon/citizen'
-import { citizenOf } from '../../../../testing/citizen/citizen.js'
+import { citizenOf } from '../../../../testing/citizen/citizen.ts'
 import {
   add,
   count,
@@ -8,8 +8,8 @@ import {
   inOneDecree,
   orders,
   setUp,
-} from '../../../../testing/citizen/consumers.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+} from '../../../../testing/citizen/consumers.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 /** A transaction then has 128 steps, which few changes exceed. */
 const AT_LEVEL_9 = { holdLevel: 9 }

@@ -1,8 +1,8 @@
 import type { ParliamentError, Tx } from '@paxon/citizen'
 import type { Clock } from '@paxon/messenger'
-import { citizenOf } from '../../../../testing/citizen/citizen.js'
-import { add, count, type Handle, inOneDecree, orders, setUp } from '../../../../testing/citizen/consumers.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { citizenOf } from '../../../../testing/citizen/citizen.ts'
+import { add, count, type Handle, inOneDecree, orders, setUp } from '../../../../testing/citizen/consumers.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 /** What the handler of `consume` has done is kept, and what it has not done is never taken for done. */
 

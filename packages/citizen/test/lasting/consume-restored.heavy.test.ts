@@ -2,9 +2,9 @@ import type { Citizen, ConsumeOptions } from '@paxon/citizen'
 import { restore } from '@paxon/god'
 import { SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { count, type Handle } from '../../../../testing/citizen/consumers.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { count, type Handle } from '../../../../testing/citizen/consumers.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 async function backUp(citizen: Citizen): Promise<Uint8Array> {
   const pieces: Uint8Array[] = []

@@ -1,6 +1,6 @@
 import type { ConsumeOptions, ParliamentError } from '@paxon/citizen'
-import { count, type Handle, orders, setUp } from '../../../../testing/citizen/consumers.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { count, type Handle, orders, setUp } from '../../../../testing/citizen/consumers.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 /** The option `retryMs` of `consume`. */
 

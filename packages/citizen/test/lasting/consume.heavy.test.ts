@@ -1,5 +1,5 @@
 import type { Tx } from '@paxon/citizen'
-import { count, type Handle, inOneDecree, orders, setUp } from '../../../../testing/citizen/consumers.js'
+import { count, type Handle, inOneDecree, orders, setUp } from '../../../../testing/citizen/consumers.ts'
 
 /** Consumers with long backlogs, and through long times. */
 

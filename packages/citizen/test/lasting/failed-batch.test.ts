@@ -1,5 +1,5 @@
 import { type ErrorCode, type ErrorReason, ParliamentError } from '@paxon/wire'
-import { type FailedBatch, verdictOn } from '../../src/lasting/failed-batch.js'
+import { type FailedBatch, verdictOn } from '../../src/lasting/failed-batch.ts'
 
 const coded = (code: ErrorCode, reason?: ErrorReason) => new ParliamentError(code, '', undefined, { reason })
 const [late, conflict] = [coded('BAD_REQUEST', 'late-function'), coded('OVERLOADED', 'conflict')]

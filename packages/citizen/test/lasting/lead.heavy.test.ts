@@ -1,6 +1,6 @@
 import type { HeldLock, HeldLocks } from '@paxon/citizen'
-import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 const ttlMs = 1_000
 

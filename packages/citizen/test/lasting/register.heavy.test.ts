@@ -1,4 +1,4 @@
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 test('a thousand at once are written, and go at the orderly end of their citizen', async () => {
   const { ada, bob, soon } = await twoPrograms()

@@ -1,8 +1,8 @@
 import { z } from 'zod'
-import { errorReply, FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
+import { errorReply, FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
 
 const ttlMs = 1_000
 

@@ -1,5 +1,5 @@
 import type { HeldLock } from '@paxon/citizen'
-import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 const ttlMs = 1_000
 

@@ -1,7 +1,7 @@
 import type { Citizen, Leader } from '@paxon/citizen'
 import { MemoryNetwork, type Network } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Locks, leases and elections with real priests, which tell waiters of their turn and end what nobody renews. */
 

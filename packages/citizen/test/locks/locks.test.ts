@@ -1,7 +1,7 @@
 import { isRenewal, leaseBody, lockBody } from '@paxon/law'
-import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import type { Citizen, HeldLock } from '../../src/index.js'
+import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import type { Citizen, HeldLock } from '../../src/index.ts'
 
 const TTL = 10_000
 

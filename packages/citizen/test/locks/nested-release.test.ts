@@ -1,4 +1,4 @@
-import { onePriest } from '../../../../testing/citizen/fake-priest.js'
+import { onePriest } from '../../../../testing/citizen/fake-priest.ts'
 
 test('a release from an abort listener inside a release sends no second unlock', async () => {
   const { world, parliament, citizen } = onePriest({}, 1)

@@ -1,4 +1,4 @@
-import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { aborted, twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 const ttlMs = 20_000
 

@@ -3,10 +3,10 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { type CallEvent, type Citizen, ParliamentError } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
-import { PendingCalls } from '../../src/calls/sending-and-retries.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
+import { PendingCalls } from '../../src/calls/sending-and-retries.ts'
 
 const NAMES = ['alpha']
 const REMEMBER = { rememberMs: 60_000 }

@@ -1,9 +1,9 @@
 import type { Citizen, ListedLock, WebLock } from '@paxon/citizen'
 import { leaseBody, lockBody, shareBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { LiveWatch, OpenWatches } from '../../../../testing/internals.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { LiveWatch, OpenWatches } from '../../../../testing/internals.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Shared locks, freeing, and the Web Locks API, with real priests. */
 

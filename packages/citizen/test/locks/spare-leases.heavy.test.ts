@@ -1,4 +1,4 @@
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 /** A lease that was made for locks, and holds none any more, takes memory in the store until it is ended. */
 

@@ -1,5 +1,5 @@
 import { SHORT_TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.js'
+import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.ts'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
 const many = (count: number) => Array.from({ length: count }, (_, n) => added(`k${n}`))

@@ -1,8 +1,8 @@
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { Touch } from '../../src/connection/touch.js'
-import { Inbox } from '../../src/watches/inbox.js'
-import { WatchFeed } from '../../src/watches/watch-feed.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { Touch } from '../../src/connection/touch.ts'
+import { Inbox } from '../../src/watches/inbox.ts'
+import { WatchFeed } from '../../src/watches/watch-feed.ts'
 
 const KIB = 1024
 

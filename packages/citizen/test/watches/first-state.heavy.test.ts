@@ -1,5 +1,5 @@
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 

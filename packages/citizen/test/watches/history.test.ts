@@ -1,6 +1,6 @@
 import { cursorOf } from '@paxon/wire'
-import { failure, said } from '../../../../testing/citizen/citizen.js'
-import { collect, setUp } from '../../../../testing/citizen/past-states.js'
+import { failure, said } from '../../../../testing/citizen/citizen.ts'
+import { collect, setUp } from '../../../../testing/citizen/past-states.ts'
 
 /** Readings of the history at a real priest in memory. */
 

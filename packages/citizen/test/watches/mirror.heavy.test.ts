@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import type { Citizen, Mirror, MirrorChange } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Mirrors, with real priests in memory. */
 

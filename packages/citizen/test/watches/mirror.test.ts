@@ -4,8 +4,8 @@ import {
   FakePriest,
   type Script,
   serving,
-} from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
 
 const key = { key: 'a' }
 

@@ -1,12 +1,12 @@
 import { basename } from 'node:path'
 import type { Citizen, PastEntry } from '@paxon/citizen'
 import { putBody, type TransactOperation, transactBody } from '@paxon/law'
-import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.js'
-import { collect, SHORT, setUp } from '../../../../testing/citizen/past-states.js'
-import { PAST_HOLD_MS } from '../../../../testing/internals.js'
-import { drawer, type Host } from '../../../../testing/priest/host.js'
-import type { Island } from '../../../../testing/priest/island.js'
-import { storeOf } from '../../../../testing/priest/past-store.js'
+import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.ts'
+import { collect, SHORT, setUp } from '../../../../testing/citizen/past-states.ts'
+import { PAST_HOLD_MS } from '../../../../testing/internals.ts'
+import { drawer, type Host } from '../../../../testing/priest/host.ts'
+import type { Island } from '../../../../testing/priest/island.ts'
+import { storeOf } from '../../../../testing/priest/past-store.ts'
 
 /** Earlier states from real priests in memory. */
 

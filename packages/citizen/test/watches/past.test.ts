@@ -1,7 +1,7 @@
 import type { PastEntry } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
-import { said } from '../../../../testing/citizen/citizen.js'
-import { setUp } from '../../../../testing/citizen/past-states.js'
+import { said } from '../../../../testing/citizen/citizen.ts'
+import { setUp } from '../../../../testing/citizen/past-states.ts'
 
 /** Earlier states from a real priest in memory. */
 

@@ -1,6 +1,6 @@
 import type { Mirror } from '@paxon/citizen'
 import { z } from 'zod'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 const NODES = { prefix: 'nodes/' }
 

@@ -5,10 +5,10 @@ import {
   forwardsTo,
   type Script,
   serving,
-} from '../../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../../testing/citizen/world.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
-import type { Citizen } from '../../src/index.js'
+} from '../../../../testing/citizen/fake-priest.ts'
+import { failure, World } from '../../../../testing/citizen/world.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
+import type { Citizen } from '../../src/index.ts'
 
 const key = { key: 'a' }
 

@@ -3,9 +3,9 @@ import type { Citizen, ConsumeOptions, WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Watches that go on in the past, with real priests in memory. */
 

@@ -1,9 +1,9 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, leaseBody, lockBody, transactBody, unlockBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { drawer } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { drawer } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Watches and lists of the client library, with real priests in memory. */
 

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import type { ConsumeOptions } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const memberOf = (host: Host) => Reflect.get(host.priest as object, 'member')
 

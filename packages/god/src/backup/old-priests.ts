@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import type { Address, Name, Roll } from '@paxon/synod'
 import { ParliamentError, says } from '@paxon/wire'
-import { type Access, askPatiently } from '../ask-priest.js'
+import { type Access, askPatiently } from '../ask-priest.ts'
 
 // Checks whether the old parliament is still running before `refound` creates a second one.
 

@@ -33,12 +33,12 @@ import {
 import { systemClock, type TlsTrust, trusting, WebSocketNetwork } from '@paxon/messenger'
 import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSet } from '@paxon/synod'
 import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
-import type { Access } from '../ask-priest.js'
-import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
-import { requireSamePast } from './kept-past.js'
-import { mergedDecrees } from './merged-decrees.js'
-import { acceptsConnections, requireNoMajorityRunning } from './old-priests.js'
-import { checkIslandOptions, priestNames } from './restore.js'
+import type { Access } from '../ask-priest.ts'
+import { hasPriestOrCopy, pidOfPriest } from '../island/folders.ts'
+import { requireSamePast } from './kept-past.ts'
+import { mergedDecrees } from './merged-decrees.ts'
+import { acceptsConnections, requireNoMajorityRunning } from './old-priests.ts'
+import { checkIslandOptions, priestNames } from './restore.ts'
 import {
   ISLAND_OPTIONS,
   type IslandWriterOptions,
@@ -46,7 +46,7 @@ import {
   nodeIslandWriter,
   type WrittenIsland,
   writeIslandWith,
-} from './write-island.js'
+} from './write-island.ts'
 
 export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterOptions>, Optional<Access> {
   /** The folders (DIR/NAME) of the priests whose ledgers survive. They are only read. */

@@ -2,8 +2,8 @@ import { resolve } from 'node:path'
 import { checkOptionsOf } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
-import { type BackupFile, BackupSource } from './backup-source.js'
-import { ABOVE_MAX } from './first-number.js'
+import { type BackupFile, BackupSource } from './backup-source.ts'
+import { ABOVE_MAX } from './first-number.ts'
 import {
   ISLAND_OPTIONS,
   type IslandWriterOptions,
@@ -11,7 +11,7 @@ import {
   nodeIslandWriter,
   type WrittenIsland,
   writeIslandWith,
-} from './write-island.js'
+} from './write-island.ts'
 
 export interface RestoreOptions extends NewIslandOptions, Optional<IslandWriterOptions> {
   /** The backup: the path of its file, all of its bytes, or a stream of them. It may be compressed with gzip. */

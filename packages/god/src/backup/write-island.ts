@@ -14,11 +14,11 @@ import {
 } from '@paxon/ledger'
 import { birthOf, type Founding, type Name } from '@paxon/synod'
 import { type OptionNames, ParliamentError } from '@paxon/wire'
-import { GOD_LOCK } from '../island/folders.js'
-import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.js'
-import { nodeRandomHex } from '../random-hex.js'
-import { firstNumber } from './first-number.js'
-import { type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
+import { GOD_LOCK } from '../island/folders.ts'
+import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.ts'
+import { nodeRandomHex } from '../random-hex.ts'
+import { firstNumber } from './first-number.ts'
+import { type LedgerWriterOptions, writeLedgers } from './write-ledgers.ts'
 
 // Creates a parliament with an initial state by writing its island, the folder that holds all its priests' folders.
 

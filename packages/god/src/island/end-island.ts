@@ -1,11 +1,11 @@
 import { resolve } from 'node:path'
 import type { Clock } from '@paxon/messenger'
 import { commandLine, ParliamentError } from '@paxon/wire'
-import { commandGod } from '../command-god.js'
-import { waitUntil } from '../wait.js'
-import { hasGod, pidOfGod } from './folders.js'
-import { Island, type IslandOptions } from './island.js'
-import { readIsland } from './island-file.js'
+import { commandGod } from '../command-god.ts'
+import { waitUntil } from '../wait.ts'
+import { hasGod, pidOfGod } from './folders.ts'
+import { Island, type IslandOptions } from './island.ts'
+import { readIsland } from './island-file.ts'
 
 /**
  * The default deadline for stopping all priests. It covers 3 s for a graceful exit, the time to kill those that remain,

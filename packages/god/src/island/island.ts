@@ -4,11 +4,11 @@ import type { Clock, Network } from '@paxon/messenger'
 import type { Founding, Name } from '@paxon/synod'
 import { commandLine, KILL_AFTER_MS, ParliamentError, shellWord, stretch } from '@paxon/wire'
 import type { Logger } from 'pino'
-import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber-server.js'
-import { God } from '../god.js'
-import { type GodSecrets, type Pages, portError, requireFreePort } from '../listen.js'
-import { waitUntil } from '../wait.js'
-import { hasPriest, lockIsland, pidOfPriest, requireWritable } from './folders.js'
+import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber-server.ts'
+import { God } from '../god.ts'
+import { type GodSecrets, type Pages, portError, requireFreePort } from '../listen.ts'
+import { waitUntil } from '../wait.ts'
+import { hasPriest, lockIsland, pidOfPriest, requireWritable } from './folders.ts'
 import {
   ISLAND_HOST,
   ISLAND_PORT,
@@ -21,7 +21,7 @@ import {
   removeIsland,
   withPort,
   writeIsland,
-} from './island-file.js'
+} from './island-file.ts'
 import {
   folderObjection,
   isUnfounded,
@@ -29,7 +29,7 @@ import {
   requireNoCopyRunning,
   requireOneParliament,
   requireSameSecret,
-} from './priest-checks.js'
+} from './priest-checks.ts'
 import {
   hasStoppedFile,
   isProcessRunning,
@@ -38,7 +38,7 @@ import {
   logFileIn,
   PriestProcess,
   USAGE_EXIT,
-} from './priest-process.js'
+} from './priest-process.ts'
 
 /** How long a killed process may take to exit. */
 const KILL_MS = 2_000

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { type Disk, parliamentIn } from '@paxon/ledger'
 import type { Name } from '@paxon/synod'
 import { type GodHello, ParliamentError } from '@paxon/wire'
-import { type Access, askPatiently, askPriest } from '../ask-priest.js'
-import { hasPriest, pidOfPriest } from './folders.js'
-import type { IslandRecord } from './island-file.js'
+import { type Access, askPatiently, askPriest } from '../ask-priest.ts'
+import { hasPriest, pidOfPriest } from './folders.ts'
+import type { IslandRecord } from './island-file.ts'
 
 /** Timeout for checking a running priest's secret. If the priest does not answer, god supervises it anyway. */
 const leftMs = () => 1_000

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { Logger } from 'pino'
-import { lockForProcess, withFolder } from './folders.js'
+import { lockForProcess, withFolder } from './folders.ts'
 
 /** The initial restart delay. It doubles after each short run, up to RESTART_MAX_MS. */
 export const RESTART_FIRST_MS = 100

@@ -1,7 +1,7 @@
 import { NodeDisk } from '@paxon/ledger'
-import { beginningOf, temporaryPaths } from '../../../../testing/god/backups.js'
-import { RollIsland } from '../../../../testing/priest/roll-island.js'
-import { restore } from '../../src/index.js'
+import { beginningOf, temporaryPaths } from '../../../../testing/god/backups.ts'
+import { RollIsland } from '../../../../testing/priest/roll-island.ts'
+import { restore } from '../../src/index.ts'
 
 const at = temporaryPaths()
 

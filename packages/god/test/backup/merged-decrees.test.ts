@@ -1,6 +1,6 @@
 import type { HeldDecree } from '@paxon/ledger'
 import { nameOf } from '@paxon/synod'
-import { mergedDecrees } from '../../src/backup/merged-decrees.js'
+import { mergedDecrees } from '../../src/backup/merged-decrees.ts'
 
 /** `3=a` has passed as decree 3, `3=a*` was learnt, and `3=a@7` is a vote in ballot 7. */
 function ledger(...held: string[]): HeldDecree[] {

@@ -35,9 +35,9 @@ import {
   PARLIAMENT,
   petition,
   temporaryPaths,
-} from '../../../../testing/god/backups.js'
-import { legislator } from '../../../../testing/wire/status.js'
-import { type RefoundOptions, refound, restore } from '../../src/index.js'
+} from '../../../../testing/god/backups.ts'
+import { legislator } from '../../../../testing/wire/status.ts'
+import { type RefoundOptions, refound, restore } from '../../src/index.ts'
 
 const at = temporaryPaths()
 const disk = new NodeDisk()

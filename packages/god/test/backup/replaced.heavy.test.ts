@@ -1,12 +1,12 @@
 import { predecessorsIn, SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
-import { drawer, Host, hex, PORT } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { RollIsland } from '../../../../testing/priest/roll-island.js'
-import { God, type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.ts'
+import { drawer, Host, hex, PORT } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { RollIsland } from '../../../../testing/priest/roll-island.ts'
+import { God, type RefoundOptions, type RestoreOptions, refound, restore } from '../../src/index.ts'
 
 /** What a restored or refounded parliament has to do with the old one: its priests, and its accounts' secrets. */
 

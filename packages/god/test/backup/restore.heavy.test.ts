@@ -20,9 +20,9 @@ import {
   LEASED,
   PARLIAMENT,
   temporaryPaths,
-} from '../../../../testing/god/backups.js'
-import { type RestoreOptions, readIsland, restore } from '../../src/index.js'
-import { islandIn } from '../../src/island/island-file.js'
+} from '../../../../testing/god/backups.ts'
+import { type RestoreOptions, readIsland, restore } from '../../src/index.ts'
+import { islandIn } from '../../src/island/island-file.ts'
 
 const at = temporaryPaths()
 const disk = new NodeDisk()

@@ -9,8 +9,8 @@ import {
   unstartedIsland,
   withPort,
   writeIsland,
-} from '../../src/island/island-file.js'
-import { ALPHA } from '../world.js'
+} from '../../src/island/island-file.ts'
+import { ALPHA } from '../world.ts'
 
 let dir: string
 beforeEach(() => {

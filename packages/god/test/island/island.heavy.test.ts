@@ -5,12 +5,12 @@ import { NodeDisk } from '@paxon/ledger'
 import { type Connection, ManualClock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { encodeGodMessage, GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { pino } from 'pino'
-import { chanceOf } from '../../../../testing/chance.js'
-import { temporaryFolder } from '../../../../testing/folder.js'
-import { Island, type IslandOptions } from '../../src/island/island.js'
-import { readIsland } from '../../src/island/island-file.js'
-import { isProcessRunning } from '../../src/island/priest-process.js'
-import { ALPHA, FakePriest, GAMMA, World } from '../world.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { temporaryFolder } from '../../../../testing/folder.ts'
+import { Island, type IslandOptions } from '../../src/island/island.ts'
+import { readIsland } from '../../src/island/island-file.ts'
+import { isProcessRunning } from '../../src/island/priest-process.ts'
+import { ALPHA, FakePriest, GAMMA, World } from '../world.ts'
 
 const disk = new NodeDisk()
 const network = new WebSocketNetwork()

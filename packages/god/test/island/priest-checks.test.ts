@@ -2,10 +2,10 @@ import { NodeDisk } from '@paxon/ledger'
 import type { Connection } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { CITIZEN_FRAME_BYTES_MAX, encodeReplies } from '@paxon/wire'
-import { legislator } from '../../../../testing/wire/status.js'
-import { hasPriest } from '../../src/island/folders.js'
-import { requireNoCopyRunning, requireOneParliament, requireSameSecret } from '../../src/island/priest-checks.js'
-import { ALPHA, BETA, settled, World } from '../world.js'
+import { legislator } from '../../../../testing/wire/status.ts'
+import { hasPriest } from '../../src/island/folders.ts'
+import { requireNoCopyRunning, requireOneParliament, requireSameSecret } from '../../src/island/priest-checks.ts'
+import { ALPHA, BETA, settled, World } from '../world.ts'
 
 const OURS = 'a'.repeat(32)
 const THEIRS = 'b'.repeat(32)

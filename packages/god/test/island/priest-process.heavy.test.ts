@@ -5,15 +5,15 @@ import { NodeDisk } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
-import { temporaryFolder } from '../../../../testing/folder.js'
-import { hasPriest, pidOfPriest } from '../../src/island/folders.js'
+import { temporaryFolder } from '../../../../testing/folder.ts'
+import { hasPriest, pidOfPriest } from '../../src/island/folders.ts'
 import {
   PriestProcess,
   type PriestProcessOptions,
   RESTART_FIRST_MS,
   RESTART_MAX_MS,
   USAGE_EXITS_MAX,
-} from '../../src/island/priest-process.js'
+} from '../../src/island/priest-process.ts'
 
 const LIVES = 'setInterval(() => {}, 1000)'
 

@@ -1,10 +1,10 @@
 import { decodeGodMessage, encodeGodMessage, type GodMessage } from '@paxon/wire'
-import { chanceOf } from '../../../../testing/chance.js'
-import { CLOSED_MIN, FAULTY, FRAMES, GROWTH_MAX, storm, WARM_UP } from '../../../../testing/messenger/storm.js'
-import { sampled } from '../../../../testing/property-tests.js'
-import { godMessage, joined } from '../../../../testing/wire/arbitraries.js'
-import { HostileFrames, heapInUse } from '../../../../testing/wire/hostile-frames.js'
-import { ALPHA, BETA, FakePriest, GOD_URL, World } from '../world.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { CLOSED_MIN, FAULTY, FRAMES, GROWTH_MAX, storm, WARM_UP } from '../../../../testing/messenger/storm.ts'
+import { sampled } from '../../../../testing/property-tests.ts'
+import { godMessage, joined } from '../../../../testing/wire/arbitraries.ts'
+import { HostileFrames, heapInUse } from '../../../../testing/wire/hostile-frames.ts'
+import { ALPHA, BETA, FakePriest, GOD_URL, World } from '../world.ts'
 
 jest.setTimeout(120_000)
 

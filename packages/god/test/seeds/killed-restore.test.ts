@@ -1,7 +1,7 @@
 import { SimulatedDisk } from '@paxon/ledger'
-import { chanceOf } from '../../../../testing/chance.js'
-import { backupOf, beginningOf } from '../../../../testing/god/backups.js'
-import { restore } from '../../src/index.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { backupOf, beginningOf } from '../../../../testing/god/backups.ts'
+import { restore } from '../../src/index.ts'
 
 const FILE = backupOf()
 const DIR = '/x/island'

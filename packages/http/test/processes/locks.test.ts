@@ -1,5 +1,5 @@
 import { eventually } from '../../../../testing/eventually.js'
-import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.js'
+import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.ts'
 
 let island: HttpIsland
 beforeAll(async () => {

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { eventually } from '../../../../testing/eventually.js'
-import { HttpIsland, head, linesOf } from '../../../../testing/http/http-island.js'
-import { memoryInUse } from '../../../../testing/memory.js'
+import { HttpIsland, head, linesOf } from '../../../../testing/http/http-island.ts'
+import { memoryInUse } from '../../../../testing/memory.ts'
 
 const MB = 1_000_000
 const all = <T>(count: number, make: (n: number) => T) => Promise.all(Array.from({ length: count }, (_, n) => make(n)))

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
-import { HttpIsland } from '../../../../testing/http/http-island.js'
+import { HttpIsland } from '../../../../testing/http/http-island.ts'
 
 // The lock of examples/python with a single address, which is a proxy that fails as a test tells it to.
 

@@ -1,11 +1,11 @@
 import { systemClock } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../../testing/eventually.js'
-import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.js'
-import { memoryInUse } from '../../../../testing/memory.js'
-import { HTTP_LIMITS } from '../../src/limits.js'
-import type { OpenRequest } from '../../src/open-request.js'
-import { Streams } from '../../src/watch-and-lock-streams.js'
+import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.ts'
+import { memoryInUse } from '../../../../testing/memory.ts'
+import { HTTP_LIMITS } from '../../src/limits.ts'
+import type { OpenRequest } from '../../src/open-request.ts'
+import { Streams } from '../../src/watch-and-lock-streams.ts'
 
 let island: HttpIsland
 afterEach(() => island.stop())

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:tls'
-import { HttpIsland, head, RawConnection } from '../../../../testing/http/http-island.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
+import { HttpIsland, head, RawConnection } from '../../../../testing/http/http-island.ts'
+import { Authority } from '../../../../testing/messenger/authority.ts'
 
 test('over TLS a connection carries one request after another, and a stream', async () => {
   const authority = new Authority()

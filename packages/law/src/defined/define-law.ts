@@ -1,9 +1,9 @@
-import { encodeUtf8 } from '../encoding.js'
-import type { Digest } from '../executor/digest.js'
-import { errorOf, isPromise } from '../executor/users-code.js'
-import { linesOf, piecesOf } from '../key-value/snapshot-lines.js'
-import type { Law } from '../law.js'
-import { isWhole } from '../operations/fields.js'
+import { encodeUtf8 } from '../encoding.ts'
+import type { Digest } from '../executor/digest.ts'
+import { errorOf, isPromise } from '../executor/users-code.ts'
+import { linesOf, piecesOf } from '../key-value/snapshot-lines.ts'
+import type { Law } from '../law.ts'
+import { isWhole } from '../operations/fields.ts'
 import {
   ARGUMENTS_MAX,
   type CallKind,
@@ -15,7 +15,7 @@ import {
   NOT_IN_FORCE,
   RESERVED_NAMES,
   sealOf,
-} from './messages.js'
+} from './messages.ts'
 import {
   bytesOfEntry,
   CallFailure,
@@ -25,7 +25,7 @@ import {
   jsonOf,
   type State,
   StateAccess,
-} from './state.js'
+} from './state.ts'
 
 /**
  * Commands or questions by name. Each receives the state and the caller's arguments, and returns a JSON value of up to

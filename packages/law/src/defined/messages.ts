@@ -1,8 +1,8 @@
-import { countJsonFields, decodeUtf8, encodeUtf8 } from '../encoding.js'
-import { exactJson } from '../exact-json.js'
-import { Digest } from '../executor/digest.js'
-import { MEMORY_MAX_LEAST } from '../limits.js'
-import { isVersion } from '../operations/fields.js'
+import { countJsonFields, decodeUtf8, encodeUtf8 } from '../encoding.ts'
+import { exactJson } from '../exact-json.ts'
+import { Digest } from '../executor/digest.ts'
+import { MEMORY_MAX_LEAST } from '../limits.ts'
+import { isVersion } from '../operations/fields.ts'
 
 // The JSON requests and answers between citizens and a `defineLaw` law. Old decrees are replayed from ledgers and their
 // answers are checksummed, so no format, limit or message in this folder may change between releases.

@@ -1,11 +1,11 @@
-import { decodeUtf8, encodeUtf8, utf8Length } from '../encoding.js'
-import { exactJsonUpTo, InexactJson } from '../exact-json.js'
-import { Digest } from '../executor/digest.js'
-import { isPromise } from '../executor/users-code.js'
-import { compare, ENTRY_BYTES, memoryOf } from '../key-value/entries.js'
-import { Tree } from '../key-value/tree.js'
-import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.js'
-import { type Failure, isRefused } from './messages.js'
+import { decodeUtf8, encodeUtf8, utf8Length } from '../encoding.ts'
+import { exactJsonUpTo, InexactJson } from '../exact-json.ts'
+import { Digest } from '../executor/digest.ts'
+import { isPromise } from '../executor/users-code.ts'
+import { compare, ENTRY_BYTES, memoryOf } from '../key-value/entries.ts'
+import { Tree } from '../key-value/tree.ts'
+import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.ts'
+import { type Failure, isRefused } from './messages.ts'
 
 /**
  * The state of a {@link defineLaw} law: a map from strings to JSON values, with the keys ordered as by `<`. It is valid

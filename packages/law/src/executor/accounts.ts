@@ -1,6 +1,6 @@
-import { KEY_BYTES_MAX } from '../limits.js'
-import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.js'
-import { isOwner } from './owner.js'
+import { KEY_BYTES_MAX } from '../limits.ts'
+import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.ts'
+import { isOwner } from './owner.ts'
 
 // The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 

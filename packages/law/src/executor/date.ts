@@ -1,4 +1,4 @@
-import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
+import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.ts'
 
 /**
  * From feature level 6 on, the president prefixes each decree that can change a key with its wall-clock time: the

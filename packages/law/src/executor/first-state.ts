@@ -1,11 +1,11 @@
-import { ByteWriter, INTEGER_BYTES } from '../encoding.js'
-import { KeyValueLaw } from '../key-value/key-value-law.js'
-import { LeaseFilter, type OldLeases } from '../key-value/old-leases.js'
-import type { Law } from '../law.js'
-import { PieceReader, type Pieces } from '../piece-reader.js'
-import { LawExecutor } from './law-executor.js'
-import type { RollSeat } from './roll-history.js'
-import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
+import { ByteWriter, INTEGER_BYTES } from '../encoding.ts'
+import { KeyValueLaw } from '../key-value/key-value-law.ts'
+import { LeaseFilter, type OldLeases } from '../key-value/old-leases.ts'
+import type { Law } from '../law.ts'
+import { PieceReader, type Pieces } from '../piece-reader.ts'
+import { LawExecutor } from './law-executor.ts'
+import type { RollSeat } from './roll-history.ts'
+import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.ts'
 
 /** The starting point of a new parliament that is founded from another one's snapshot. */
 export interface FirstState {

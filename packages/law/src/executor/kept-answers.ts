@@ -1,4 +1,4 @@
-import { INTEGER_BYTES, joined, readInteger, writeInteger } from '../encoding.js'
+import { INTEGER_BYTES, joined, readInteger, writeInteger } from '../encoding.ts'
 
 /**
  * The law's answer to a petition, and the number of the decree that applied it. For a retry, that is the decree of the

@@ -1,5 +1,5 @@
-import { FunctionsLaw } from '../defined/define-law.js'
-import { ByteReader, ByteWriter, joined } from '../encoding.js'
+import { FunctionsLaw } from '../defined/define-law.ts'
+import { ByteReader, ByteWriter, joined } from '../encoding.ts'
 import {
   ACCOUNTS_LEVEL,
   DATES_LEVEL,
@@ -17,12 +17,12 @@ import {
   TERMS_LEVEL,
   TTL_BALLOT_LEVEL,
   VOIDING_LEVEL,
-} from '../feature-level.js'
-import { KeyValueLaw } from '../key-value/key-value-law.js'
-import type { Law, Restoring } from '../law.js'
-import type { AccountEnvelope, Accounts } from './accounts.js'
-import { envelopeAt } from './date.js'
-import { Digest } from './digest.js'
+} from '../feature-level.ts'
+import { KeyValueLaw } from '../key-value/key-value-law.ts'
+import type { Law, Restoring } from '../law.ts'
+import type { AccountEnvelope, Accounts } from './accounts.ts'
+import { envelopeAt } from './date.ts'
+import { Digest } from './digest.ts'
 import {
   type BallotNumber,
   type DecreeEnvelope,
@@ -37,7 +37,7 @@ import {
   type SettleEnvelope,
   type SweepEnvelope,
   type WantEnvelope,
-} from './envelope.js'
+} from './envelope.ts'
 import {
   type FirstRoll,
   type Membership,
@@ -45,11 +45,11 @@ import {
   RollHistory,
   type RollInForce,
   type RollSeat,
-} from './roll-history.js'
-import { type Answered, type Session, Sessions } from './sessions.js'
-import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.js'
-import { errorOf, isPromise } from './users-code.js'
-import { isVoiding, voidedIn } from './voiding.js'
+} from './roll-history.ts'
+import { type Answered, type Session, Sessions } from './sessions.ts'
+import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.ts'
+import { errorOf, isPromise } from './users-code.ts'
+import { isVoiding, voidedIn } from './voiding.ts'
 
 /** The result of a question for which the law threw, or did not return bytes. The state is unchanged. */
 export interface Unanswered {

@@ -1,5 +1,5 @@
-import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
-import { isVersion } from '../operations/fields.js'
+import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.ts'
+import { isVersion } from '../operations/fields.ts'
 
 /**
  * Identifies who sent a decree. The citizen's own priest checks its rights. The law sees only the name of its account

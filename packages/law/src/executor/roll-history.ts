@@ -1,7 +1,7 @@
-import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding.js'
-import { Accounts } from './accounts.js'
-import type { BallotNumber, EnrolEnvelope, SettleEnvelope, WantEnvelope } from './envelope.js'
-import { NO_TERMS, termsFrom, termsJson } from './terms.js'
+import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding.ts'
+import { Accounts } from './accounts.ts'
+import type { BallotNumber, EnrolEnvelope, SettleEnvelope, WantEnvelope } from './envelope.ts'
+import { NO_TERMS, termsFrom, termsJson } from './terms.ts'
 
 /**
  * A member of the roll: a priest's name, its incarnation (from 1), its ledger's birth (storage id), and its voting

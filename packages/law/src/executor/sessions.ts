@@ -1,6 +1,6 @@
-import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.js'
-import { type Answered, KeptAnswers, VOID } from './kept-answers.js'
-import { isOwner } from './owner.js'
+import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.ts'
+import { type Answered, KeptAnswers, VOID } from './kept-answers.ts'
+import { isOwner } from './owner.ts'
 
 export type { Answered }
 

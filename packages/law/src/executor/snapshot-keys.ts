@@ -1,12 +1,12 @@
-import { decodeUtf8, joined } from '../encoding.js'
-import type { SavedKey } from '../key-value/changed-keys.js'
-import { isBefore } from '../key-value/key-order.js'
-import { lifeOf } from '../key-value/lifetimes.js'
-import { LINE_END, notASnapshot, parseLine } from '../key-value/snapshot-lines.js'
-import { KEY_VALUE } from '../law.js'
-import { isKey, isValue, isVersion } from '../operations/fields.js'
-import { PieceReader } from '../piece-reader.js'
-import { headWithoutSessions } from './first-state.js'
+import { decodeUtf8, joined } from '../encoding.ts'
+import type { SavedKey } from '../key-value/changed-keys.ts'
+import { isBefore } from '../key-value/key-order.ts'
+import { lifeOf } from '../key-value/lifetimes.ts'
+import { LINE_END, notASnapshot, parseLine } from '../key-value/snapshot-lines.ts'
+import { KEY_VALUE } from '../law.ts'
+import { isKey, isValue, isVersion } from '../operations/fields.ts'
+import { PieceReader } from '../piece-reader.ts'
+import { headWithoutSessions } from './first-state.ts'
 
 /** The binary search stops at a range of this size, where a sequential read is just as cheap. */
 const NEAR_BYTES = 16 * 1024

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8 } from '../encoding.js'
-import { isWhole } from '../operations/fields.js'
+import { decodeUtf8, encodeUtf8 } from '../encoding.ts'
+import { isWhole } from '../operations/fields.ts'
 
 const MODES = ['running', 'paused', 'paused briefly'] as const
 

@@ -1,6 +1,6 @@
-import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
-import type { DecreeEnvelope } from './envelope.js'
-import { UNACKED_ANSWERS_MAX } from './sessions.js'
+import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.ts'
+import type { DecreeEnvelope } from './envelope.ts'
+import { UNACKED_ANSWERS_MAX } from './sessions.ts'
 
 /**
  * Whether a petition only voids others of its session, so that a late copy of them is never applied. Such a petition

@@ -1,10 +1,10 @@
-import { decodeUtf8 } from '../encoding.js'
-import { decodeEnvelope } from '../executor/envelope.js'
-import { FIRST_LEVEL } from '../feature-level.js'
-import { type Operation, readOperation } from '../operations/operations.js'
-import { encodeJson } from '../plain-json.js'
-import type { Change, KeyChange } from './key-value-law.js'
-import { addTo } from './lists-by-key.js'
+import { decodeUtf8 } from '../encoding.ts'
+import { decodeEnvelope } from '../executor/envelope.ts'
+import { FIRST_LEVEL } from '../feature-level.ts'
+import { type Operation, readOperation } from '../operations/operations.ts'
+import { encodeJson } from '../plain-json.ts'
+import type { Change, KeyChange } from './key-value-law.ts'
+import { addTo } from './lists-by-key.ts'
 
 /**
  * A note records which keys a decree changed, omitting what the decree itself shows. It is one of:

@@ -1,5 +1,5 @@
-import { keyOf, sortKeyOf } from './key-order.js'
-import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.js'
+import { keyOf, sortKeyOf } from './key-order.ts'
+import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.ts'
 
 /** A key and its value in a snapshot, or in a later state derived from one. */
 export type SavedKey = readonly [key: string, value: string, version: number, life: Life]

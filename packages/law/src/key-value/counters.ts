@@ -1,5 +1,5 @@
-import type { Reason } from '../operations/fields.js'
-import type { CounterCondition } from '../operations/transactions.js'
+import type { Reason } from '../operations/fields.ts'
+import type { CounterCondition } from '../operations/transactions.ts'
 
 /**
  * Matches integers only as JavaScript prints them. A string such as `007` may not be meant as a number, so it is not

@@ -1,5 +1,5 @@
-import { keyOf, sortKeyOf } from './key-order.js'
-import { Tree } from './tree.js'
+import { keyOf, sortKeyOf } from './key-order.ts'
+import { Tree } from './tree.ts'
 
 /** The maximum number of entries or children in a B-tree node. */
 const NODE_SIZE = 64

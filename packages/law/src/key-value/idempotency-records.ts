@@ -1,6 +1,6 @@
-import { KEPT_RESULT_CHARS_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.js'
-import type { Answer } from '../operations/answers.js'
-import { isVersion, isWhole } from '../operations/fields.js'
+import { KEPT_RESULT_CHARS_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.ts'
+import type { Answer } from '../operations/answers.ts'
+import { isVersion, isWhole } from '../operations/fields.ts'
 import {
   ID_REUSED,
   type LostAnswer,
@@ -8,8 +8,8 @@ import {
   type OnceRefusal,
   REPEATED,
   type Tag,
-} from '../operations/idempotency.js'
-import type { Operation } from '../operations/operations.js'
+} from '../operations/idempotency.ts'
+import type { Operation } from '../operations/operations.ts'
 
 /** What the law remembers of an operation with a tag (operations/idempotency.ts). Replaced, never mutated. */
 interface IdempotencyRecord extends Tag {

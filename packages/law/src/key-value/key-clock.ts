@@ -1,4 +1,4 @@
-import { HISTORY_LEVEL } from '../feature-level.js'
+import { HISTORY_LEVEL } from '../feature-level.ts'
 
 /**
  * The clock for key TTLs, from feature level 4 on. The law deletes no key by itself. The president decides when to

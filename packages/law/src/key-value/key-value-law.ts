@@ -1,5 +1,5 @@
-import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
-import { joined, PIECE_BYTES } from '../encoding.js'
+import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.ts'
+import { joined, PIECE_BYTES } from '../encoding.ts'
 import {
   COUNTERS_LEVEL,
   DISOWNING_LEVEL,
@@ -8,9 +8,9 @@ import {
   HISTORY_LEVEL,
   IDEMPOTENCY_LEVEL,
   LOCK_QUOTAS_LEVEL,
-} from '../feature-level.js'
-import { invariant } from '../invariant.js'
-import { KEY_VALUE, type Law, type Restoring } from '../law.js'
+} from '../feature-level.ts'
+import { invariant } from '../invariant.ts'
+import { KEY_VALUE, type Law, type Restoring } from '../law.ts'
 import {
   DELETED_MAX,
   KEYS_MAX,
@@ -18,13 +18,13 @@ import {
   MEMORY_MAX_DEFAULT,
   TRANSACT_ANSWER_BYTES_MAX,
   UNITS_MAX,
-} from '../limits.js'
-import type { Answer, GetAnswer } from '../operations/answers.js'
-import type { Reason } from '../operations/fields.js'
-import { type Tag, tagOf } from '../operations/idempotency.js'
-import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
-import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
-import { type Question, readQuestion } from '../operations/questions.js'
+} from '../limits.ts'
+import type { Answer, GetAnswer } from '../operations/answers.ts'
+import type { Reason } from '../operations/fields.ts'
+import { type Tag, tagOf } from '../operations/idempotency.ts'
+import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.ts'
+import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.ts'
+import { type Question, readQuestion } from '../operations/questions.ts'
 import {
   type EarlierPetitions,
   isCounterCondition,
@@ -34,19 +34,19 @@ import {
   type TransactOperation,
   type TransactResult,
   withVersions,
-} from '../operations/transactions.js'
-import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
-import { incremented, isWithinBounds } from './counters.js'
-import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.js'
-import { IdempotencyRecords } from './idempotency-records.js'
-import { readingOf, swept, UNSWEPT } from './key-clock.js'
-import { keyOf } from './key-order.js'
-import { Leases, leaseBytes } from './leases.js'
-import { type Moment, placeBytes } from './locks.js'
-import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
-import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
-import { piecesOf } from './snapshot-lines.js'
-import { StoreReader } from './store-reader.js'
+} from '../operations/transactions.ts'
+import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.ts'
+import { incremented, isWithinBounds } from './counters.ts'
+import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.ts'
+import { IdempotencyRecords } from './idempotency-records.ts'
+import { readingOf, swept, UNSWEPT } from './key-clock.ts'
+import { keyOf } from './key-order.ts'
+import { Leases, leaseBytes } from './leases.ts'
+import { type Moment, placeBytes } from './locks.ts'
+import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.ts'
+import { PrefixLimits, type PrefixUse } from './prefix-limits.ts'
+import { piecesOf } from './snapshot-lines.ts'
+import { StoreReader } from './store-reader.ts'
 
 /** A decree's change to a key, as reported to watches. `value` is null if the key was deleted. */
 export interface KeyChange {

@@ -1,8 +1,8 @@
-import { isOwner } from '../executor/owner.js'
-import { LOCK_MODES_LEVEL } from '../feature-level.js'
-import { invariant } from '../invariant.js'
-import { KEY_BYTES_MAX, LOCKS_OF_LEASE_MAX, PERMITS_MAX, WAITING_MAX } from '../limits.js'
-import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
+import { isOwner } from '../executor/owner.ts'
+import { LOCK_MODES_LEVEL } from '../feature-level.ts'
+import { invariant } from '../invariant.ts'
+import { KEY_BYTES_MAX, LOCKS_OF_LEASE_MAX, PERMITS_MAX, WAITING_MAX } from '../limits.ts'
+import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.ts'
 import {
   type AnyLockRequest,
   type FreeLock,
@@ -12,11 +12,11 @@ import {
   type LockState,
   leaseEnded,
   type RenewedLease,
-} from '../operations/lease-operations.js'
-import type { LockEntry, LockRange } from '../operations/lock-list.js'
-import type { LockQuestion } from '../operations/questions.js'
-import { compare, memoryOf } from './entries.js'
-import { keyOf, sortKeyOf } from './key-order.js'
+} from '../operations/lease-operations.ts'
+import type { LockEntry, LockRange } from '../operations/lock-list.ts'
+import type { LockQuestion } from '../operations/questions.ts'
+import { compare, memoryOf } from './entries.ts'
+import { keyOf, sortKeyOf } from './key-order.ts'
 import {
   appended,
   type LockHolder,
@@ -27,9 +27,9 @@ import {
   REFERENCE_BYTES,
   withItem,
   withoutItem,
-} from './locks.js'
-import { Tree } from './tree.js'
-import type { Place } from './waiter-index.js'
+} from './locks.ts'
+import { Tree } from './tree.ts'
+import type { Place } from './waiter-index.ts'
 
 /** V8's memory per lease, measured with bench/scenarios/state-memory.js. */
 export const LEASE_BYTES = 100

@@ -1,6 +1,6 @@
-import type { Operation } from '../operations/operations.js'
-import { type TransactOperation, writesOfStep } from '../operations/transactions.js'
-import { addTo } from './lists-by-key.js'
+import type { Operation } from '../operations/operations.ts'
+import { type TransactOperation, writesOfStep } from '../operations/transactions.ts'
+import { addTo } from './lists-by-key.ts'
 
 // Works out whether a key has a lease or a TTL after a past change. The change history does not record that, so it is
 // derived from the decree.

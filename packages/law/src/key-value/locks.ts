@@ -1,10 +1,10 @@
-import { invariant } from '../invariant.js'
-import { PERMITS_MAX } from '../limits.js'
-import { type Holder, type LockState, WAITING_SHOWN_MAX } from '../operations/lease-operations.js'
-import type { LockEntry, LockRange } from '../operations/lock-list.js'
-import { compare, memoryOf } from './entries.js'
-import { Tree } from './tree.js'
-import { type Place, WaiterIndex } from './waiter-index.js'
+import { invariant } from '../invariant.ts'
+import { PERMITS_MAX } from '../limits.ts'
+import { type Holder, type LockState, WAITING_SHOWN_MAX } from '../operations/lease-operations.ts'
+import type { LockEntry, LockRange } from '../operations/lock-list.ts'
+import { compare, memoryOf } from './entries.ts'
+import { Tree } from './tree.ts'
+import { type Place, WaiterIndex } from './waiter-index.ts'
 
 /**
  * V8's memory for a lock and its holder, excluding the characters of the name and value, measured with

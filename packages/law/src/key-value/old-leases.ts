@@ -1,7 +1,7 @@
-import { decodeUtf8, joined } from '../encoding.js'
-import { VALUE_BYTES_MAX } from '../limits.js'
-import { isKey, isValue, isVersion } from '../operations/fields.js'
-import { LINE_END, parseLine } from './snapshot-lines.js'
+import { decodeUtf8, joined } from '../encoding.ts'
+import { VALUE_BYTES_MAX } from '../limits.ts'
+import { isKey, isValue, isVersion } from '../operations/fields.ts'
+import { LINE_END, parseLine } from './snapshot-lines.ts'
 
 /** A summary of the leases, with their locks and keys, in the snapshot from which a new parliament is founded. */
 export interface OldLeases {

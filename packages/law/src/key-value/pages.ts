@@ -1,12 +1,12 @@
-import { attachedBytes, encodeAttached } from '../attached-texts.js'
-import { ByteWriter, digitsOf, encodeUtf8 } from '../encoding.js'
-import { LIST_ENTRIES_MAX, RENEWED_MAX } from '../limits.js'
-import type { RenewedLease } from '../operations/lease-operations.js'
-import type { LockEntry } from '../operations/lock-list.js'
-import type { ListEntry, ListRange } from '../operations/questions.js'
-import { encodeJson } from '../plain-json.js'
-import type { Entries } from './entries.js'
-import { isBefore } from './key-order.js'
+import { attachedBytes, encodeAttached } from '../attached-texts.ts'
+import { ByteWriter, digitsOf, encodeUtf8 } from '../encoding.ts'
+import { LIST_ENTRIES_MAX, RENEWED_MAX } from '../limits.ts'
+import type { RenewedLease } from '../operations/lease-operations.ts'
+import type { LockEntry } from '../operations/lock-list.ts'
+import type { ListEntry, ListRange } from '../operations/questions.ts'
+import { encodeJson } from '../plain-json.ts'
+import type { Entries } from './entries.ts'
+import { isBefore } from './key-order.ts'
 
 /** Paginates the answers that may be too long for one message. */
 

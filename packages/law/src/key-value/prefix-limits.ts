@@ -1,8 +1,8 @@
-import { PREFIX_LIMITS_MAX } from '../limits.js'
-import type { PrefixLimitAnswer } from '../operations/answers.js'
-import type { Reason } from '../operations/fields.js'
-import { compare, type Entries } from './entries.js'
-import type { Leases } from './leases.js'
+import { PREFIX_LIMITS_MAX } from '../limits.ts'
+import type { PrefixLimitAnswer } from '../operations/answers.ts'
+import type { Reason } from '../operations/fields.ts'
+import { compare, type Entries } from './entries.ts'
+import type { Leases } from './leases.ts'
 
 /** A prefix with a limit, and the memory that its keys and its locks take. */
 export interface PrefixUse {

@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
-import { KEY_VALUE } from '../law.js'
+import { decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.ts'
+import { KEY_VALUE } from '../law.ts'
 
 /** A snapshot of the key-value law has one JSON array per line. `KeyValueLaw.snapshot` documents the lines. */
 

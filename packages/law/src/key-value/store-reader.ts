@@ -1,12 +1,12 @@
-import { FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
-import type { Law } from '../law.js'
-import { isKey, isValue, isVersion, isWhole } from '../operations/fields.js'
-import { bytesOf, Entries, entryOf } from './entries.js'
-import { IdempotencyRecords } from './idempotency-records.js'
-import { isBefore } from './key-order.js'
-import { Leases } from './leases.js'
-import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
-import { LineReader, notASnapshot } from './snapshot-lines.js'
+import { FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.ts'
+import type { Law } from '../law.ts'
+import { isKey, isValue, isVersion, isWhole } from '../operations/fields.ts'
+import { bytesOf, Entries, entryOf } from './entries.ts'
+import { IdempotencyRecords } from './idempotency-records.ts'
+import { isBefore } from './key-order.ts'
+import { Leases } from './leases.ts'
+import { PrefixLimits, type PrefixUse } from './prefix-limits.ts'
+import { LineReader, notASnapshot } from './snapshot-lines.ts'
 
 type Line = readonly unknown[]
 type Named = Pick<Law, 'name' | 'version'>

@@ -1,5 +1,5 @@
-import { compare } from './entries.js'
-import { Tree } from './tree.js'
+import { compare } from './entries.ts'
+import { Tree } from './tree.ts'
 
 /** A lease's claim on a lock, as a holder or a waiter. */
 export interface Place {

@@ -1,4 +1,4 @@
-import { decodeFields, type Fields, isValue, isVersion, isWhole, type Reason } from './fields.js'
+import { decodeFields, type Fields, isValue, isVersion, isWhole, type Reason } from './fields.ts'
 import {
   type EndAnswer,
   type FreeAnswer,
@@ -16,10 +16,10 @@ import {
   type LockState,
   type RenewAnswer,
   type UnlockAnswer,
-} from './lease-operations.js'
-import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
-import { isListAnswer, type ListAnswer } from './questions.js'
-import { isTransactAnswer, type TransactAnswer } from './transactions.js'
+} from './lease-operations.ts'
+import { isLocksAnswer, type LocksAnswer } from './lock-list.ts'
+import { isListAnswer, type ListAnswer } from './questions.ts'
+import { isTransactAnswer, type TransactAnswer } from './transactions.ts'
 
 /** The answers of the key-value law, and their parsers for clients. Every export here is re-exported by the package. */
 

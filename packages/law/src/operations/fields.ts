@@ -1,8 +1,8 @@
-import { fillIn, isAttachedForm, jsonPartOf } from '../attached-texts.js'
-import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
-import { ATTACHED_LEVEL, LATEST_LEVEL, LONG_TRANSACTIONS_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
-import { encodeJson, readPlainJson } from '../plain-json.js'
+import { fillIn, isAttachedForm, jsonPartOf } from '../attached-texts.ts'
+import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.ts'
+import { ATTACHED_LEVEL, LATEST_LEVEL, LONG_TRANSACTIONS_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.ts'
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts'
+import { encodeJson, readPlainJson } from '../plain-json.ts'
 
 /**
  * Helpers that validate the JSON of operations, questions and answers.

@@ -1,7 +1,7 @@
-import { isAttachedForm, jsonPartOf } from '../attached-texts.js'
-import { decodeUtf8, encodeUtf8, joined } from '../encoding.js'
-import type { Refusal } from './answers.js'
-import { startsWith } from './fields.js'
+import { isAttachedForm, jsonPartOf } from '../attached-texts.ts'
+import { decodeUtf8, encodeUtf8, joined } from '../encoding.ts'
+import type { Refusal } from './answers.ts'
+import { startsWith } from './fields.ts'
 
 /**
  * The format of an operation that takes effect once, however often and by whichever session it is sent. The HTTP API

@@ -1,6 +1,6 @@
-import { utf8Length } from '../encoding.js'
-import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '../limits.js'
-import { BAD_LEASE, type Fields, fieldsOf, isKey, isVersion, isWhole, type Reason } from './fields.js'
+import { utf8Length } from '../encoding.ts'
+import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '../limits.ts'
+import { BAD_LEASE, type Fields, fieldsOf, isKey, isVersion, isWhole, type Reason } from './fields.ts'
 
 /** The JSON of leases and locks. They exist from feature level 3 on; `share`, `steal` and `free` from 4 on. */
 

@@ -1,5 +1,5 @@
-import { LOCK_TEXT_BYTES_MAX } from '../limits.js'
-import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from './fields.js'
+import { LOCK_TEXT_BYTES_MAX } from '../limits.ts'
+import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from './fields.ts'
 
 /** The JSON for listing locks, from feature level 4 on. */
 

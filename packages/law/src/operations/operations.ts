@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../encoding.js'
+import { encodeUtf8 } from '../encoding.ts'
 import {
   EXPIRY_LEVEL,
   FIRST_LEVEL,
@@ -8,9 +8,9 @@ import {
   LOCK_MODES_LEVEL,
   MEMORY_LIMIT_LEVEL,
   PREFIX_LIMITS_LEVEL,
-} from '../feature-level.js'
-import { KEY_BYTES_MAX, MEMORY_MAX_LEAST } from '../limits.js'
-import type { Answer } from './answers.js'
+} from '../feature-level.ts'
+import { KEY_BYTES_MAX, MEMORY_MAX_LEAST } from '../limits.ts'
+import type { Answer } from './answers.ts'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -22,11 +22,11 @@ import {
   isVersion,
   type Reason,
   startsWith,
-} from './fields.js'
-import { tagOf } from './idempotency.js'
-import { type LeaseOperation, leaseOperationOf } from './lease-operations.js'
-import { namesOf, type Row, type Shown, writes } from './row.js'
-import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.js'
+} from './fields.ts'
+import { tagOf } from './idempotency.ts'
+import { type LeaseOperation, leaseOperationOf } from './lease-operations.ts'
+import { namesOf, type Row, type Shown, writes } from './row.ts'
+import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.ts'
 
 /** The table of the key-value law's operations: everything that a decree can ask it to do. */
 

@@ -1,5 +1,5 @@
-import { jsonPartOf } from '../attached-texts.js'
-import { encodeUtf8 } from '../encoding.js'
+import { jsonPartOf } from '../attached-texts.ts'
+import { encodeUtf8 } from '../encoding.ts'
 
 // Inspects the first and last bytes of a list page, to avoid parsing it.
 

@@ -1,5 +1,5 @@
-import { encodeUtf8 } from '../encoding.js'
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
+import { encodeUtf8 } from '../encoding.ts'
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.ts'
 
 /**
  * Recognises a plain put without parsing it: one whose key and value are printable ASCII that needs no JSON escapes.

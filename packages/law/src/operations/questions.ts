@@ -1,7 +1,7 @@
-import { encodeAsking } from '../attached-texts.js'
-import { encodeUtf8 } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LISTED_LIFETIMES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
-import { KEY_BYTES_MAX, RENEWED_MAX } from '../limits.js'
+import { encodeAsking } from '../attached-texts.ts'
+import { encodeUtf8 } from '../encoding.ts'
+import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LISTED_LIFETIMES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.ts'
+import { KEY_BYTES_MAX, RENEWED_MAX } from '../limits.ts'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -15,10 +15,10 @@ import {
   isVersion,
   type Reason,
   startsWith,
-} from './fields.js'
-import { BAD_LOCK, isLock } from './lease-operations.js'
-import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.js'
-import { namesOf, type Row, reads } from './row.js'
+} from './fields.ts'
+import { BAD_LOCK, isLock } from './lease-operations.ts'
+import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.ts'
+import { namesOf, type Row, reads } from './row.ts'
 
 /** The table of the key-value law's questions (queries), and their encoders for clients. */
 

@@ -5,8 +5,8 @@ import {
   KEPT_LEASE_LEVEL,
   LONG_TRANSACTIONS_LEVEL,
   TRANSACTIONS_LEVEL,
-} from '../feature-level.js'
-import { KEY_TTL_MS_MAX, SHORT_TRANSACTION_SIZE_MAX, TRANSACTION_SIZE_MAX } from '../limits.js'
+} from '../feature-level.ts'
+import { KEY_TTL_MS_MAX, SHORT_TRANSACTION_SIZE_MAX, TRANSACTION_SIZE_MAX } from '../limits.ts'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -18,8 +18,8 @@ import {
   isVersion,
   isWhole,
   type Reason,
-} from './fields.js'
-import { type Access, namesOf, type Row, reads, writes } from './row.js'
+} from './fields.ts'
+import { type Access, namesOf, type Row, reads, writes } from './row.ts'
 
 /** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
 

@@ -1,4 +1,4 @@
-import { joined } from '../../src/encoding.js'
+import { joined } from '../../src/encoding.ts'
 import {
   ACCOUNTS_LEVEL,
   ACCOUNTS_MAX,
@@ -15,7 +15,7 @@ import {
   putBody,
   readAccountChange,
   readTime,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const [SPRING, AUTUMN] = ['a'.repeat(64), 'b'.repeat(64)]
 const TERMS: AccountTerms = { read: ['cfg/'], write: ['billing/'], rate: null, bandwidth: null, salts: [SPRING] }

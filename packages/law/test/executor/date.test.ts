@@ -1,4 +1,4 @@
-import { plainPutJson } from '../../src/decree-json.js'
+import { plainPutJson } from '../../src/decree-json.ts'
 import {
   DATES_LEVEL,
   decodeEnvelope,
@@ -11,7 +11,7 @@ import {
   putBody,
   readDate,
   readTime,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const NOTE = { date: 0x01_02_03_04_05_06, decreeBytesMax: 1_000 }
 const put = (seq: number) => ({ kind: 'decree', session: 1, seq, acked: 0, time: 7, body: putBody('k', 'v') }) as const

@@ -8,10 +8,10 @@ import {
   Parliament,
   petition,
   put,
-} from '../../../../testing/law/helpers.js'
-import { anyCharacter } from '../../../../testing/property-tests.js'
-import { Digest } from '../../src/executor/digest.js'
-import { casBody, deleteBody, getQuestion, KeyValueLaw, type Law, LawExecutor, putBody } from '../../src/index.js'
+} from '../../../../testing/law/helpers.ts'
+import { anyCharacter } from '../../../../testing/property-tests.ts'
+import { Digest } from '../../src/executor/digest.ts'
+import { casBody, deleteBody, getQuestion, KeyValueLaw, type Law, LawExecutor, putBody } from '../../src/index.ts'
 
 const key = fc.constantFrom('a', 'b', '10', '9', '__proto__', '\ud800', 'é')
 const value = fc.constantFrom('1', '1e21', '0.1', '\udfff', '')

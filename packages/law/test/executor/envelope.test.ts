@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { bytesOf } from '../../../../testing/law/helpers.js'
+import { bytesOf } from '../../../../testing/law/helpers.ts'
 import {
   decodeEnvelope,
   ENVELOPE_HEAD_BYTES_MAX,
@@ -7,7 +7,7 @@ import {
   EXPIRED_MAX,
   encodeEnvelope,
   readTime,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const whole = fc.oneof(fc.maxSafeNat(), fc.nat(300), fc.constantFrom(2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER))
 const body = fc.uint8Array({ maxLength: 80 })

@@ -1,5 +1,5 @@
-import { bytesOf, CountingLaw, inquireOf, opening, Parliament, petition, put } from '../../../../testing/law/helpers.js'
-import { joined } from '../../src/encoding.js'
+import { bytesOf, CountingLaw, inquireOf, opening, Parliament, petition, put } from '../../../../testing/law/helpers.ts'
+import { joined } from '../../src/encoding.ts'
 import {
   encodeEnvelope,
   firstStateInPieces,
@@ -8,7 +8,7 @@ import {
   LawExecutor,
   OLD_NAMED_MAX,
   SESSION_ID_MIN,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const seats = ['ada', 'bob', 'eve'].map((name, index) => ({
   name,

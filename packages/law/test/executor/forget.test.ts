@@ -1,4 +1,4 @@
-import { decodeEnvelope, decreeText, encodeEnvelope, KeyValueLaw, LawExecutor, putBody } from '../../src/index.js'
+import { decodeEnvelope, decreeText, encodeEnvelope, KeyValueLaw, LawExecutor, putBody } from '../../src/index.ts'
 
 const forget = (upTo: number) => encodeEnvelope({ kind: 'forget', upTo })
 const petition = (seq: number) =>

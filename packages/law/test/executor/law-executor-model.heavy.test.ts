@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { CountingLaw, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
-import { type DecreeOutcome, decodeEnvelope, LawExecutor, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from '../../src/index.js'
+import { CountingLaw, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.ts'
+import { type DecreeOutcome, decodeEnvelope, LawExecutor, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from '../../src/index.ts'
 
 /** The rules of sessions in the simplest form: it forgets no answer, and searches all of them. */
 class NaiveBook {

@@ -9,7 +9,7 @@ import {
   petition,
   put,
   textOf,
-} from '../../../../testing/law/helpers.js'
+} from '../../../../testing/law/helpers.ts'
 import {
   BrokenLawError,
   encodeEnvelope,
@@ -19,7 +19,7 @@ import {
   NewerLevelError,
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 function founded() {
   const law = new CountingLaw()

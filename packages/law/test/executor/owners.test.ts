@@ -1,5 +1,5 @@
-import { bytesOf, jsonOf } from '../../../../testing/law/helpers.js'
-import { joined } from '../../src/encoding.js'
+import { bytesOf, jsonOf } from '../../../../testing/law/helpers.ts'
+import { joined } from '../../src/encoding.ts'
 import {
   decodeEnvelope,
   decreeJson,
@@ -24,7 +24,7 @@ import {
   stealBody,
   transactBody,
   unlockBody,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 type Name = string | null
 const ownedBy = (owner: Name) => (owner === null ? {} : { owner })

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { bytesOf, OLIVE_DAY, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, OLIVE_DAY, textOf } from '../../../../testing/law/helpers.ts'
 import {
   decodeEnvelope,
   type Envelope,
@@ -8,7 +8,7 @@ import {
   KeyValueLaw,
   LawExecutor,
   MEMBERSHIP_LEVEL,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const ALPHA = 4
 const birth = (digit: number) => `${digit}`.padStart(16, '0')

@@ -1,5 +1,5 @@
-import { OLIVE_DAY } from '../../../../testing/law/helpers.js'
-import { encodeEnvelope, type FirstRoll, KeyValueLaw, LawExecutor } from '../../src/index.js'
+import { OLIVE_DAY } from '../../../../testing/law/helpers.ts'
+import { encodeEnvelope, type FirstRoll, KeyValueLaw, LawExecutor } from '../../src/index.ts'
 
 const birth = (digit: number) => `${digit}`.padStart(16, '0')
 const seat = (name: string, digit: number) => ({ name, incarnation: 1, birth: birth(digit), weight: 1 })

@@ -8,7 +8,7 @@ import {
   Parliament,
   petition,
   textOf,
-} from '../../../../testing/law/helpers.js'
+} from '../../../../testing/law/helpers.ts'
 import {
   BrokenLawError,
   deleteBody,
@@ -22,7 +22,7 @@ import {
   putBody,
   type Restoring,
   transactBody,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const joined = (pieces: Iterable<Uint8Array>): Uint8Array => new Uint8Array(Buffer.concat([...pieces]))
 

@@ -1,4 +1,4 @@
-import { encodeEnvelope, KeyValueLaw, LATEST_LEVEL, LawExecutor, putBody, SnapshotKeys } from '../../src/index.js'
+import { encodeEnvelope, KeyValueLaw, LATEST_LEVEL, LawExecutor, putBody, SnapshotKeys } from '../../src/index.ts'
 
 const PIECE_BYTES = 4_096
 const KEYS = Array.from({ length: 20_000 }, (_, i) => `k/${100_000 + 2 * i}`)

@@ -1,4 +1,4 @@
-import { jsonOf, textOf } from '../../../../testing/law/helpers.js'
+import { jsonOf, textOf } from '../../../../testing/law/helpers.ts'
 import {
   type Envelope,
   encodeEnvelope,
@@ -14,7 +14,7 @@ import {
   shareBody,
   stealBody,
   unlockBody,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 /** What feature level 10 takes from accounts and counts against them, and that level 9 answers as before. */
 

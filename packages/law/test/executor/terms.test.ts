@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { Bank } from '../../../../testing/law/bank.js'
-import { textOf } from '../../../../testing/law/helpers.js'
+import { Bank } from '../../../../testing/law/bank.ts'
+import { textOf } from '../../../../testing/law/helpers.ts'
 import {
   type AmendEnvelope,
   callBody,
@@ -15,7 +15,7 @@ import {
   LawExecutor,
   putBody,
   RevisionError,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const amend = (after: number, mode: AmendEnvelope['mode'], ...commands: string[]): Envelope => ({
   kind: 'amend',

@@ -1,4 +1,4 @@
-import { encodeEnvelope, type Law, LawExecutor, UNACKED_ANSWERS_MAX, voidingBody } from '../../src/index.js'
+import { encodeEnvelope, type Law, LawExecutor, UNACKED_ANSWERS_MAX, voidingBody } from '../../src/index.ts'
 
 const NO_BYTES = new Uint8Array(0)
 

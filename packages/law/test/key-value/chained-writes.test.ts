@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.ts'
 import {
   casBody,
   chainedTransaction,
@@ -11,8 +11,8 @@ import {
   levelOfOperation,
   putBody,
   transactBody,
-} from '../../src/index.js'
-import { TRANSACT_LEVELS, TRANSACT_OPS } from '../../src/operations/transactions.js'
+} from '../../src/index.ts'
+import { TRANSACT_LEVELS, TRANSACT_OPS } from '../../src/operations/transactions.ts'
 
 const chained = (after: number, value: string) =>
   chainedTransaction({ if: [{ key: 'k', after }], then: [{ put: 'k', value }], else: [] })

@@ -1,8 +1,8 @@
-import { encodeUtf8 } from '../../src/encoding.js'
-import { encodeEnvelope } from '../../src/executor/envelope.js'
-import { FIRST_LEVEL } from '../../src/feature-level.js'
-import { changesByNote, noteOf } from '../../src/key-value/change-notes.js'
-import { type Operation, readOperation } from '../../src/operations/operations.js'
+import { encodeUtf8 } from '../../src/encoding.ts'
+import { encodeEnvelope } from '../../src/executor/envelope.ts'
+import { FIRST_LEVEL } from '../../src/feature-level.ts'
+import { changesByNote, noteOf } from '../../src/key-value/change-notes.ts'
+import { type Operation, readOperation } from '../../src/operations/operations.ts'
 
 test('the note of a put fits although a later feature level would refuse that put', () => {
   const body = encodeUtf8('{"op":"put","key":"k","value":"v","lease":"none"}')

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check'
-import { textOf } from '../../../../testing/law/helpers.js'
-import { anyCharacter } from '../../../../testing/property-tests.js'
-import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
-import { Entries } from '../../src/key-value/entries.js'
-import { isBefore } from '../../src/key-value/key-order.js'
-import { Tree } from '../../src/key-value/tree.js'
+import { textOf } from '../../../../testing/law/helpers.ts'
+import { anyCharacter } from '../../../../testing/property-tests.ts'
+import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.ts'
+import { Entries } from '../../src/key-value/entries.ts'
+import { isBefore } from '../../src/key-value/key-order.ts'
+import { Tree } from '../../src/key-value/tree.ts'
 
 const anyText = fc.string({ minLength: 1, maxLength: 4, unit: anyCharacter })
 const highText = fc.string({

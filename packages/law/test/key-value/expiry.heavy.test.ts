@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, opening, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, opening, textOf } from '../../../../testing/law/helpers.ts'
 import {
   type BallotNumber,
   DELETED_MAX,
@@ -19,8 +19,8 @@ import {
   readTime,
   type TransactOperation,
   transactBody,
-} from '../../src/index.js'
-import { Store } from './store.js'
+} from '../../src/index.ts'
+import { Store } from './store.ts'
 
 const ALPHA: BallotNumber = [1, 'alpha', 1]
 const BETA: BallotNumber = [2, 'beta', 1]

@@ -1,7 +1,7 @@
-import { jsonOf } from '../../../../testing/law/helpers.js'
-import { KeyValueLaw, locksQuestion } from '../../src/index.js'
-import { Tree } from '../../src/key-value/tree.js'
-import { Store } from './store.js'
+import { jsonOf } from '../../../../testing/law/helpers.ts'
+import { KeyValueLaw, locksQuestion } from '../../src/index.ts'
+import { Tree } from '../../src/key-value/tree.ts'
+import { Store } from './store.ts'
 
 afterEach(() => jest.restoreAllMocks())
 

@@ -17,7 +17,7 @@ import {
   transactBody,
   withdrawBody,
   withTag,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const tag = (id: string | number, fingerprint = 'f') => ({
   id: `${id}`.padEnd(16, '_'),

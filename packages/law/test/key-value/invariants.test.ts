@@ -1,8 +1,8 @@
-import { opening, petition } from '../../../../testing/law/helpers.js'
-import { BrokenLawError, deleteBody, encodeEnvelope, KeyValueLaw, LawExecutor, transactBody } from '../../src/index.js'
-import { Entries } from '../../src/key-value/entries.js'
-import { Locks } from '../../src/key-value/locks.js'
-import { Store } from './store.js'
+import { opening, petition } from '../../../../testing/law/helpers.ts'
+import { BrokenLawError, deleteBody, encodeEnvelope, KeyValueLaw, LawExecutor, transactBody } from '../../src/index.ts'
+import { Entries } from '../../src/key-value/entries.ts'
+import { Locks } from '../../src/key-value/locks.ts'
+import { Store } from './store.ts'
 
 /** Each test plants a fault, since no decree can break these rules. */
 

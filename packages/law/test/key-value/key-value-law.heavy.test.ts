@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { bytesOf, inquireOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
-import { anyCharacter } from '../../../../testing/property-tests.js'
+import { bytesOf, inquireOf, jsonOf, textOf } from '../../../../testing/law/helpers.ts'
+import { anyCharacter } from '../../../../testing/property-tests.ts'
 import {
   casBody,
   deleteBody,
@@ -15,9 +15,9 @@ import {
   readGetAnswer,
   readPutAnswer,
   VALUE_BYTES_MAX,
-} from '../../src/index.js'
-import { Entries } from '../../src/key-value/entries.js'
-import { readOperation } from '../../src/operations/operations.js'
+} from '../../src/index.ts'
+import { Entries } from '../../src/key-value/entries.ts'
+import { readOperation } from '../../src/operations/operations.ts'
 
 describe('the JSON of decrees and answers, which never changes', () => {
   test('put, get, delete', () => {

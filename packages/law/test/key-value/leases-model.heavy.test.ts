@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import type { Change, Condition, TransactOperation } from '../../src/index.js'
-import { Store } from './store.js'
+import type { Change, Condition, TransactOperation } from '../../src/index.ts'
+import { Store } from './store.ts'
 
 /** Keys, leases and locks as lists that are searched from the start. It shares no code with the law. */
 class NaiveStore {

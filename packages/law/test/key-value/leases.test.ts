@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, petition, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, petition, textOf } from '../../../../testing/law/helpers.ts'
 import {
   DELETED_MAX,
   type Envelope,
@@ -10,8 +10,8 @@ import {
   lockBody,
   putBody,
   renewQuestion,
-} from '../../src/index.js'
-import { Store } from './store.js'
+} from '../../src/index.ts'
+import { Store } from './store.ts'
 
 test('the JSON of leases and locks, which never changes', () => {
   const { law } = new Store()

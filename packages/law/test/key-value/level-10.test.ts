@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.ts'
 import {
   type BallotNumber,
   type Condition,
@@ -15,8 +15,8 @@ import {
   readTime,
   type Transaction,
   transactBody,
-} from '../../src/index.js'
-import { effectsOf, lifeAfter } from '../../src/key-value/lifetimes.js'
+} from '../../src/index.ts'
+import { effectsOf, lifeAfter } from '../../src/key-value/lifetimes.ts'
 
 /** What feature level 10 adds to the store, and that level 9 answers as before. */
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
-import { attachedBytes, encodeAttached } from '../../src/attached-texts.js'
+import { bytesOf, textOf } from '../../../../testing/law/helpers.ts'
+import { attachedBytes, encodeAttached } from '../../src/attached-texts.ts'
 import {
   ATTACHED_LEVEL,
   attachedQuestion,
@@ -27,8 +27,8 @@ import {
   type Transaction,
   transactBody,
   unlockBody,
-} from '../../src/index.js'
-import { Store } from './store.js'
+} from '../../src/index.ts'
+import { Store } from './store.ts'
 
 const filled = (...keys: string[]) => {
   const store = new Store()

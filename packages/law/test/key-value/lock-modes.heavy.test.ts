@@ -1,4 +1,4 @@
-import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, textOf } from '../../../../testing/law/helpers.ts'
 import {
   freeBody,
   KeyValueLaw,
@@ -13,10 +13,10 @@ import {
   renewQuestion,
   shareBody,
   stealBody,
-} from '../../src/index.js'
-import { LeaseFilter } from '../../src/key-value/old-leases.js'
-import { WAITING_MAX } from '../../src/limits.js'
-import { Store } from './store.js'
+} from '../../src/index.ts'
+import { LeaseFilter } from '../../src/key-value/old-leases.ts'
+import { WAITING_MAX } from '../../src/limits.ts'
+import { Store } from './store.ts'
 
 /** A store of feature level 4 with the leases 1 to `count`. */
 function storeWith(count: number): Store {

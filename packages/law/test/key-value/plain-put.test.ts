@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
-import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
-import { plainPutJson } from '../../src/decree-json.js'
-import { decreeJson, deleteBody, KeyValueLaw, putBody } from '../../src/index.js'
-import { readOperation } from '../../src/operations/operations.js'
+import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.ts'
+import { plainPutJson } from '../../src/decree-json.ts'
+import { decreeJson, deleteBody, KeyValueLaw, putBody } from '../../src/index.ts'
+import { readOperation } from '../../src/operations/operations.ts'
 
 const text = fc.string({
   unit: fc.oneof(fc.constantFrom(...'az09 _"\\\n\u007fé😀'), fc.string({ maxLength: 1 })),

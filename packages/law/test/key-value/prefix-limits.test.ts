@@ -1,4 +1,4 @@
-import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
+import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.ts'
 import {
   casBody,
   deleteBody,
@@ -11,8 +11,8 @@ import {
   putBody,
   type TransactOperation,
   transactBody,
-} from '../../src/index.js'
-import { LeaseFilter } from '../../src/key-value/old-leases.js'
+} from '../../src/index.ts'
+import { LeaseFilter } from '../../src/key-value/old-leases.ts'
 
 class Store {
   readonly law = new KeyValueLaw()

@@ -1,4 +1,4 @@
-import { jsonOf } from '../../../../testing/law/helpers.js'
+import { jsonOf } from '../../../../testing/law/helpers.ts'
 import {
   type Change,
   endBody,
@@ -16,7 +16,7 @@ import {
   type Transaction,
   transactBody,
   unlockBody,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 /** A key-value law of feature level 3 that gives each decree the next number, and the time 100 times that. */
 export class Store {

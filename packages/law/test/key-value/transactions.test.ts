@@ -1,6 +1,6 @@
-import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
-import { DELETED_MAX, encodeEnvelope, KeyValueLaw, LawExecutor, limitBody, transactBody } from '../../src/index.js'
-import { Store } from './store.js'
+import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.ts'
+import { DELETED_MAX, encodeEnvelope, KeyValueLaw, LawExecutor, limitBody, transactBody } from '../../src/index.ts'
+import { Store } from './store.ts'
 
 const LONG = 'x'.repeat(700_000)
 

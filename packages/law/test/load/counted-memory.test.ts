@@ -1,5 +1,5 @@
-import { opening, petition } from '../../../../testing/law/helpers.js'
-import { memoryInUse } from '../../../../testing/memory.js'
+import { opening, petition } from '../../../../testing/law/helpers.ts'
+import { memoryInUse } from '../../../../testing/memory.ts'
 import {
   deleteBody,
   endBody,
@@ -9,7 +9,7 @@ import {
   leaseBody,
   lockBody,
   putBody,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const KEYS = 40_000
 

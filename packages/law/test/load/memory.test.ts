@@ -1,6 +1,6 @@
-import { bytesOf, CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.js'
-import { memoryInUse, retainedBytes } from '../../../../testing/memory.js'
-import { encodeDated, getQuestion, KeyValueLaw, LawExecutor, putBody, readGetAnswer } from '../../src/index.js'
+import { bytesOf, CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.ts'
+import { memoryInUse, retainedBytes } from '../../../../testing/memory.ts'
+import { encodeDated, getQuestion, KeyValueLaw, LawExecutor, putBody, readGetAnswer } from '../../src/index.ts'
 
 const MIB = 1024 * 1024
 const PART_BYTES = 40

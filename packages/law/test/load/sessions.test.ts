@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
-import { CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.js'
-import { ByteReader } from '../../src/encoding.js'
-import { type Answered, KeptAnswers } from '../../src/executor/kept-answers.js'
-import { ANSWERS_BYTES_MAX, LawExecutor, SESSION_BYTES_MAX } from '../../src/index.js'
+import { CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.ts'
+import { ByteReader } from '../../src/encoding.ts'
+import { type Answered, KeptAnswers } from '../../src/executor/kept-answers.ts'
+import { ANSWERS_BYTES_MAX, LawExecutor, SESSION_BYTES_MAX } from '../../src/index.ts'
 
 const answer = (number: number): Answered => ({
   kind: 'answered',

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isDiskFullError } from './disk.js'
+import { isDiskFullError } from './disk.ts'
 
 /** `npm pack` reads this file too, in every folder that has no `.npmignore`. */
 export const IGNORE_FILE = '.gitignore'

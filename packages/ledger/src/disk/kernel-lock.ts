@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { hostname } from 'node:os'
 import { ParliamentError } from '@paxon/wire'
-import { errorCode } from './disk.js'
+import { errorCode } from './disk.ts'
 
 const PACKAGE = 'fs-native-extensions'
 /** Must match package.json. Later versions hide their binary, and it needs `fcntl64`, which Alpine lacks. */

@@ -10,9 +10,9 @@ import {
   isTemporaryError,
   noSpaceError,
   zeroParts,
-} from './disk.js'
-import { keepOutOfGit } from './keep-out-of-git.js'
-import { closeDescriptor, takeKernelLock } from './kernel-lock.js'
+} from './disk.ts'
+import { keepOutOfGit } from './keep-out-of-git.ts'
+import { closeDescriptor, takeKernelLock } from './kernel-lock.ts'
 
 type Failure = NodeJS.ErrnoException
 

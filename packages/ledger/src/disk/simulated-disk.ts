@@ -1,6 +1,6 @@
-import { SECTOR_BYTES } from '../file/batch.js'
-import { BLOCK_BYTES } from '../file/page.js'
-import { asErrno, type Disk, type DiskFile, writeZeros } from './disk.js'
+import { SECTOR_BYTES } from '../file/batch.ts'
+import { BLOCK_BYTES } from '../file/page.ts'
+import { asErrno, type Disk, type DiskFile, writeZeros } from './disk.ts'
 
 type Failure = NodeJS.ErrnoException
 type Done = (error: Failure | null) => void

@@ -11,8 +11,8 @@ import {
   MalformedError,
   nullIfMalformed,
   parseJson,
-} from './checksummed-frame.js'
-import { readRecord, writeRecord } from './record.js'
+} from './checksummed-frame.ts'
+import { readRecord, writeRecord } from './record.ts'
 
 /** Encodes and decodes batches (the records that share one fsync), and computes the hash chain over them. */
 

@@ -8,7 +8,7 @@ import {
   type LedgerRecord,
   sameBallot,
 } from '@paxon/synod'
-import { PADDING, SECTOR_BYTES } from './batch.js'
+import { PADDING, SECTOR_BYTES } from './batch.ts'
 import {
   asArray,
   asInteger,
@@ -19,8 +19,8 @@ import {
   MalformedError,
   orNull,
   parseJson,
-} from './checksummed-frame.js'
-import { RANGE_BYTES_MAX } from './decree-index.js'
+} from './checksummed-frame.ts'
+import { RANGE_BYTES_MAX } from './decree-index.ts'
 import {
   addressesJson,
   peerLedgersJson,
@@ -33,7 +33,7 @@ import {
   readPeerLedgers,
   readRecord,
   writeRecord,
-} from './record.js'
+} from './record.ts'
 
 /**
  * Encodes the checkpoint that begins each page (log segment file): the ledger's state before the page's first batch of

@@ -6,8 +6,8 @@ import {
   forEachReplaced,
   type LedgerRecord,
 } from '@paxon/synod'
-import { type Batch, recordsFrom } from './batch.js'
-import { nullIfMalformed } from './checksummed-frame.js'
+import { type Batch, recordsFrom } from './batch.ts'
+import { nullIfMalformed } from './checksummed-frame.ts'
 
 /** An in-memory index from decree numbers to their locations in the ledger's pages (log segment files). */
 

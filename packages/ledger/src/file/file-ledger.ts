@@ -1,15 +1,15 @@
 import { SNAPSHOTS_LEVEL } from '@paxon/law'
 import { type DurableState, heldToOf, invariant, type LedgerRecord, type Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asBuffer, asErrno, type Disk, type DiskFile, readLaterOrAgain, writeAll } from '../disk/disk.js'
-import { CutError, type Ledger, type Opened, type ReadError } from '../ledger.js'
-import { noteFailedSync } from '../opening/torn-write.js'
-import { FileNotes } from '../snapshots/file-notes.js'
-import { FileSnapshots } from '../snapshots/file-snapshots.js'
-import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
-import { type Batch, BatchBuilder, type ChainLink, SECTOR_BYTES } from './batch.js'
-import { copyOfState } from './checkpoint.js'
-import { applyBatch, type DecreeIndex, type DecreeRange, readDecrees } from './decree-index.js'
+import { asBuffer, asErrno, type Disk, type DiskFile, readLaterOrAgain, writeAll } from '../disk/disk.ts'
+import { CutError, type Ledger, type Opened, type ReadError } from '../ledger.ts'
+import { noteFailedSync } from '../opening/torn-write.ts'
+import { FileNotes } from '../snapshots/file-notes.ts'
+import { FileSnapshots } from '../snapshots/file-snapshots.ts'
+import type { SnapshotInfo } from '../snapshots/snapshot-store.ts'
+import { type Batch, BatchBuilder, type ChainLink, SECTOR_BYTES } from './batch.ts'
+import { copyOfState } from './checkpoint.ts'
+import { applyBatch, type DecreeIndex, type DecreeRange, readDecrees } from './decree-index.ts'
 import {
   FileOperationQueue,
   makePage,
@@ -21,8 +21,8 @@ import {
   PagePreallocator,
   removePreallocatedFile,
   sealOf,
-} from './next-page.js'
-import { type Kept, pageName, type Seal, sealOffset } from './page.js'
+} from './next-page.ts'
+import { type Kept, pageName, type Seal, sealOffset } from './page.ts'
 
 /** What `openLedger` passes to the `FileLedger` after recovery. */
 export interface FileLedgerOptions {

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { Identity } from '@paxon/synod'
-import { batchHeadAt, CHAIN_START, type ChainLink, SECTOR_BYTES } from './batch.js'
+import { batchHeadAt, CHAIN_START, type ChainLink, SECTOR_BYTES } from './batch.ts'
 import {
   asInteger,
   asObject,
@@ -12,8 +12,8 @@ import {
   orNull,
   parseJson,
   writeFrame,
-} from './checksummed-frame.js'
-import { readBirth, readName } from './record.js'
+} from './checksummed-frame.ts'
+import { readBirth, readName } from './record.ts'
 
 /**
  * The layout of a page (WAL segment file): a header, two seals (commit records), a checkpoint, and then batches. The

@@ -31,7 +31,7 @@ import {
   MalformedError,
   orNull,
   parseJson,
-} from './checksummed-frame.js'
+} from './checksummed-frame.ts'
 
 /**
  * A sanity limit on the decrees in one record. It is far above α (the pipeline depth), so no real record reaches it.

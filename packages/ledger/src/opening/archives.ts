@@ -1,4 +1,4 @@
-import type { Disk } from '../disk/disk.js'
+import type { Disk } from '../disk/disk.ts'
 
 /**
  * A read-only folder with a priest's earlier `ledger` and `snapshots`. A priest that has fallen far behind must skip

@@ -9,9 +9,9 @@ import {
   isFileError,
   readSkippingBadSectors,
   removeIfThere,
-} from '../disk/disk.js'
-import { applyBatch } from '../file/decree-index.js'
-import { FileLedger } from '../file/file-ledger.js'
+} from '../disk/disk.ts'
+import { applyBatch } from '../file/decree-index.ts'
+import { FileLedger } from '../file/file-ledger.ts'
 import {
   makePage,
   markFollowed,
@@ -21,14 +21,14 @@ import {
   removePreallocatedFile,
   type WholePage,
   writePage,
-} from '../file/next-page.js'
-import { pageName } from '../file/page.js'
-import { snapshotFileOf } from '../snapshots/snapshot-file.js'
-import { archiveOf } from './archives.js'
-import { foldersIn, type Opening, readOpening } from './opening-cases.js'
-import { snapshotName } from './opening-snapshots.js'
-import { doubtedFolderName } from './read-pages.js'
-import { removeFailedSyncNote } from './torn-write.js'
+} from '../file/next-page.ts'
+import { pageName } from '../file/page.ts'
+import { snapshotFileOf } from '../snapshots/snapshot-file.ts'
+import { archiveOf } from './archives.ts'
+import { foldersIn, type Opening, readOpening } from './opening-cases.ts'
+import { snapshotName } from './opening-snapshots.ts'
+import { doubtedFolderName } from './read-pages.ts'
+import { removeFailedSyncNote } from './torn-write.ts'
 
 export interface OpenOptions {
   readonly disk: Disk

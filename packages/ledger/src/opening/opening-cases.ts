@@ -2,14 +2,14 @@ import { crc32 } from 'node:zlib'
 import { FIRST_LEVEL } from '@paxon/law'
 import { applyRecord, type DurableState, emptyDurableState, type Identity, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import type { Disk } from '../disk/disk.js'
-import { type Batch, BatchBuilder, CHAIN_START, type ChainLink, sameLink } from '../file/batch.js'
-import { copyOfState, writeCheckpoint } from '../file/checkpoint.js'
-import { DecreeIndex } from '../file/decree-index.js'
-import type { Owner, PageOfFormat, WholePage } from '../file/next-page.js'
-import { type Header, layoutOf, pageName } from '../file/page.js'
-import type { OpeningCase } from '../ledger.js'
-import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
+import type { Disk } from '../disk/disk.ts'
+import { type Batch, BatchBuilder, CHAIN_START, type ChainLink, sameLink } from '../file/batch.ts'
+import { copyOfState, writeCheckpoint } from '../file/checkpoint.ts'
+import { DecreeIndex } from '../file/decree-index.ts'
+import type { Owner, PageOfFormat, WholePage } from '../file/next-page.ts'
+import { type Header, layoutOf, pageName } from '../file/page.ts'
+import type { OpeningCase } from '../ledger.ts'
+import type { SnapshotInfo } from '../snapshots/snapshot-store.ts'
 import {
   chooseSnapshot,
   goOnFrom,
@@ -18,7 +18,7 @@ import {
   type SnapshotChoice,
   type SnapshotFolder,
   withoutOutdated,
-} from './opening-snapshots.js'
+} from './opening-snapshots.ts'
 import {
   type LedgerFolder,
   latestFormat,
@@ -26,8 +26,8 @@ import {
   readPageHeaders,
   type ScanResult,
   scanPages,
-} from './read-pages.js'
-import type { PendingBatch } from './torn-write.js'
+} from './read-pages.ts'
+import type { PendingBatch } from './torn-write.ts'
 
 /**
  * Classifies a ledger when it is opened, and plans its recovery; docs/internals/LEDGER.md has the table of cases.

@@ -1,11 +1,11 @@
 import { SNAPSHOTS_LEVEL } from '@paxon/law'
 import { applyRecord, type Birth, type DurableState, heldToOf } from '@paxon/synod'
-import { type Disk, readOrNull } from '../disk/disk.js'
-import type { DecreeIndex } from '../file/decree-index.js'
-import type { Owner } from '../file/next-page.js'
-import { BLOCK_BYTES } from '../file/page.js'
-import { isIntact, readSnapshotHeader, snapshotFileName, snapshotFileOf } from '../snapshots/snapshot-file.js'
-import { type SnapshotInfo, SnapshotList } from '../snapshots/snapshot-store.js'
+import { type Disk, readOrNull } from '../disk/disk.ts'
+import type { DecreeIndex } from '../file/decree-index.ts'
+import type { Owner } from '../file/next-page.ts'
+import { BLOCK_BYTES } from '../file/page.ts'
+import { isIntact, readSnapshotHeader, snapshotFileName, snapshotFileOf } from '../snapshots/snapshot-file.ts'
+import { type SnapshotInfo, SnapshotList } from '../snapshots/snapshot-store.ts'
 
 /** Chooses the snapshot from which the law starts, and advances a ledger that is behind that snapshot. */
 

@@ -1,9 +1,9 @@
 import { applyRecord, heldToOf } from '@paxon/synod'
 import { messageOf, ParliamentError } from '@paxon/wire'
-import { type Disk, isFileError } from '../disk/disk.js'
-import type { Opened } from '../ledger.js'
-import type { SnapshotStore } from '../snapshots/snapshot-store.js'
-import { foldersIn, type Opening, readOpening } from './opening-cases.js'
+import { type Disk, isFileError } from '../disk/disk.ts'
+import type { Opened } from '../ledger.ts'
+import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
+import { foldersIn, type Opening, readOpening } from './opening-cases.ts'
 
 interface OpenLedger {
   readonly heldTo: number

@@ -1,13 +1,13 @@
 import type { DurableState, Identity, LedgerRecord, Name } from '@paxon/synod'
-import { type Disk, errorCode, isFileError, readOrNull, readSkippingBadSectors } from '../disk/disk.js'
-import { MalformedError } from '../file/checksummed-frame.js'
-import { applyBatch, type DecreeRange, readRuns, type StoredRun } from '../file/decree-index.js'
-import { BLOCK_BYTES, type Kept, pageName } from '../file/page.js'
-import type { HeldDecree } from '../ledger.js'
-import { isIntact, readSnapshotHeader, readWhole } from '../snapshots/snapshot-file.js'
-import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
-import { doubtOfPages, foldersIn, type LedgerFolders, nextPageGone } from './opening-cases.js'
-import { readSnapshotFolder, snapshotName } from './opening-snapshots.js'
+import { type Disk, errorCode, isFileError, readOrNull, readSkippingBadSectors } from '../disk/disk.ts'
+import { MalformedError } from '../file/checksummed-frame.ts'
+import { applyBatch, type DecreeRange, readRuns, type StoredRun } from '../file/decree-index.ts'
+import { BLOCK_BYTES, type Kept, pageName } from '../file/page.ts'
+import type { HeldDecree } from '../ledger.ts'
+import { isIntact, readSnapshotHeader, readWhole } from '../snapshots/snapshot-file.ts'
+import type { SnapshotInfo } from '../snapshots/snapshot-store.ts'
+import { doubtOfPages, foldersIn, type LedgerFolders, nextPageGone } from './opening-cases.ts'
+import { readSnapshotFolder, snapshotName } from './opening-snapshots.ts'
 import {
   isDoubtedFolder,
   type LedgerFolder,
@@ -16,8 +16,8 @@ import {
   type ScanResult,
   scanPage,
   scanPages,
-} from './read-pages.js'
-import { Salvage } from './salvage.js'
+} from './read-pages.ts'
+import { Salvage } from './salvage.ts'
 
 /** Read-only access to a ledger, without taking its lock: to print or audit it, or to find out whose it is. */
 

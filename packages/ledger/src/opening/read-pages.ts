@@ -2,12 +2,12 @@ import { crc32 } from 'node:zlib'
 import { LATEST_LEVEL } from '@paxon/law'
 import { type DurableState, emptyDurableState } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asErrno, type Disk, isFileError, readOrNull, readSkippingBadSectors, readWithGaps } from '../disk/disk.js'
-import { type Batch, batchAt, isAllZeros, nextLink, sameLink } from '../file/batch.js'
-import { readCheckpoint } from '../file/checkpoint.js'
-import { nullIfMalformed } from '../file/checksummed-frame.js'
-import { applyBatch, DecreeIndex } from '../file/decree-index.js'
-import type { WholePage } from '../file/next-page.js'
+import { asErrno, type Disk, isFileError, readOrNull, readSkippingBadSectors, readWithGaps } from '../disk/disk.ts'
+import { type Batch, batchAt, isAllZeros, nextLink, sameLink } from '../file/batch.ts'
+import { readCheckpoint } from '../file/checkpoint.ts'
+import { nullIfMalformed } from '../file/checksummed-frame.ts'
+import { applyBatch, DecreeIndex } from '../file/decree-index.ts'
+import type { WholePage } from '../file/next-page.ts'
 import {
   BLOCK_BYTES,
   FOLLOWED_MARK,
@@ -20,8 +20,8 @@ import {
   pageNumber,
   readHeader,
   type Seal,
-} from '../file/page.js'
-import { isInArchive } from './archives.js'
+} from '../file/page.ts'
+import { isInArchive } from './archives.ts'
 import {
   type BatchesRead,
   isFailedSyncNoted,
@@ -31,7 +31,7 @@ import {
   sealedTo,
   sealsOf,
   type Verdict,
-} from './torn-write.js'
+} from './torn-write.ts'
 
 /**
  * Reads a ledger's pages: first the header and checkpoint of each ({@link readPageHeaders}), then all batches

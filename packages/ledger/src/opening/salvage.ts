@@ -7,12 +7,12 @@ import {
   PADDING,
   roundUpToSector,
   SECTOR_BYTES,
-} from '../file/batch.js'
-import { readCheckpoint } from '../file/checkpoint.js'
-import { frameAt } from '../file/checksummed-frame.js'
-import { layoutOf, mendTail, readHeader, readSeal, SEALS_END, sealOffset } from '../file/page.js'
-import type { HeldDecree } from '../ledger.js'
-import { batchesFrom, hasIntactCheckpoint } from './read-pages.js'
+} from '../file/batch.ts'
+import { readCheckpoint } from '../file/checkpoint.ts'
+import { frameAt } from '../file/checksummed-frame.ts'
+import { layoutOf, mendTail, readHeader, readSeal, SEALS_END, sealOffset } from '../file/page.ts'
+import type { HeldDecree } from '../ledger.ts'
+import { batchesFrom, hasIntactCheckpoint } from './read-pages.ts'
 
 /** Collects the decrees that are still intact in damaged pages, for `refound`. No priest may vote with them. */
 export class Salvage {

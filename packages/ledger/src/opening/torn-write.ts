@@ -1,4 +1,4 @@
-import { type Disk, errorCode, readSkippingBadSectors, writeAll } from '../disk/disk.js'
+import { type Disk, errorCode, readSkippingBadSectors, writeAll } from '../disk/disk.ts'
 import {
   type Batch,
   batchHeadAt,
@@ -7,9 +7,9 @@ import {
   SECTOR_BYTES,
   sameLink,
   zeroSectors,
-} from '../file/batch.js'
-import { writeFrame } from '../file/checksummed-frame.js'
-import { BLOCK_BYTES, type Header, layoutOf, readSeal, type Seal, sealOffset } from '../file/page.js'
+} from '../file/batch.ts'
+import { writeFrame } from '../file/checksummed-frame.ts'
+import { BLOCK_BYTES, type Header, layoutOf, readSeal, type Seal, sealOffset } from '../file/page.ts'
 
 /**
  * Distinguishes a torn write from damage in the last page of a ledger.

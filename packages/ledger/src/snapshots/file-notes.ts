@@ -1,6 +1,6 @@
-import { asBuffer, asErrno, type Disk, errorCode, readLaterOrAgain, removeIfThere, writeAll } from '../disk/disk.js'
-import { FrameBuffer, frameAt } from '../file/checksummed-frame.js'
-import type { FileOperationQueue } from '../file/next-page.js'
+import { asBuffer, asErrno, type Disk, errorCode, readLaterOrAgain, removeIfThere, writeAll } from '../disk/disk.ts'
+import { FrameBuffer, frameAt } from '../file/checksummed-frame.ts'
+import type { FileOperationQueue } from '../file/next-page.ts'
 
 /**
  * Identifies the law's state after decree `number`. The digests show whether stored notes (change records) were written

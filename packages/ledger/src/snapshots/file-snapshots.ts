@@ -10,11 +10,11 @@ import {
   readLaterOrAgain,
   removeIfThere,
   writeAll,
-} from '../disk/disk.js'
-import { FrameBuffer } from '../file/checksummed-frame.js'
-import type { FileOperationQueue } from '../file/next-page.js'
-import { BLOCK_BYTES } from '../file/page.js'
-import { DISK_RESERVE_BYTES } from '../ledger.js'
+} from '../disk/disk.ts'
+import { FrameBuffer } from '../file/checksummed-frame.ts'
+import type { FileOperationQueue } from '../file/next-page.ts'
+import { BLOCK_BYTES } from '../file/page.ts'
+import { DISK_RESERVE_BYTES } from '../ledger.ts'
 import {
   encodePiece,
   encodeSnapshotHeader,
@@ -29,7 +29,7 @@ import {
   type SnapshotHeader,
   snapshotFileName,
   snapshotFileOf,
-} from './snapshot-file.js'
+} from './snapshot-file.ts'
 import {
   type KeptHistory,
   type PieceRead,
@@ -37,8 +37,8 @@ import {
   SnapshotList,
   type SnapshotStore,
   type SnapshotWriter,
-} from './snapshot-store.js'
-import { SyncPace } from './sync-pace.js'
+} from './snapshot-store.ts'
+import { SyncPace } from './sync-pace.ts'
 
 export interface FileSnapshotsOptions {
   readonly disk: Disk

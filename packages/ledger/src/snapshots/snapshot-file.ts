@@ -1,5 +1,5 @@
 import type { Birth } from '@paxon/synod'
-import { type Disk, readOrNull } from '../disk/disk.js'
+import { type Disk, readOrNull } from '../disk/disk.ts'
 import {
   asInteger,
   asObject,
@@ -11,10 +11,10 @@ import {
   orNull,
   parseJson,
   writeFrame,
-} from '../file/checksummed-frame.js'
-import { BLOCK_BYTES } from '../file/page.js'
-import { readBirth } from '../file/record.js'
-import type { SnapshotInfo } from './snapshot-store.js'
+} from '../file/checksummed-frame.ts'
+import { BLOCK_BYTES } from '../file/page.ts'
+import { readBirth } from '../file/record.ts'
+import type { SnapshotInfo } from './snapshot-store.ts'
 
 /**
  * The layout of a snapshot's file: a block with the header, and then frames of one size, so that each piece is found by

@@ -2,8 +2,8 @@ import childProcess, { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import os from 'node:os'
-import { type DiskFile, lockHolder, NodeDisk, type OpenResult, replaceFile } from '../../src/index.js'
-import { bytesOf, openOn, passedTo, promised, textOf, voted } from '../kit.js'
+import { type DiskFile, lockHolder, NodeDisk, type OpenResult, replaceFile } from '../../src/index.ts'
+import { bytesOf, openOn, passedTo, promised, textOf, voted } from '../kit.ts'
 
 let root: string
 const children: ChildProcess[] = []
@@ -356,7 +356,7 @@ describe('on another system', () => {
     jest.isolateModules(() => {
       Object.defineProperty(process, property, { value })
       try {
-        const { NodeDisk } = jest.requireActual<typeof import('../../src/index.js')>('../../src/index.js')
+        const { NodeDisk } = jest.requireActual<typeof import('../../src/index.js')>('../../src/index.ts')
         use(new NodeDisk())
       } finally {
         Object.defineProperty(process, property, { value: before })

@@ -2,8 +2,8 @@ import fs from 'node:fs'
 import os from 'node:os'
 import type { Run } from '@paxon/synod'
 import type { ParliamentError } from '@paxon/wire'
-import { type Ledger, NodeDisk } from '../../src/index.js'
-import { FOLDER, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.js'
+import { type Ledger, NodeDisk } from '../../src/index.ts'
+import { FOLDER, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.ts'
 
 /** What a disk refuses, and what is left open and locked behind it. */
 

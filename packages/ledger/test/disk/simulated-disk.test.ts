@@ -1,6 +1,6 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { type DiskFile, SimulatedDisk } from '../../src/index.js'
-import { Machine, PAGES, promised, Queue, voted } from '../kit.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { type DiskFile, SimulatedDisk } from '../../src/index.ts'
+import { Machine, PAGES, promised, Queue, voted } from '../kit.ts'
 
 const SECTORS = 8
 const BYTES = SECTORS * 512

@@ -1,4 +1,4 @@
-import { FOUNDING, Machine, PAGES, passedTo, voted } from '../kit.js'
+import { FOUNDING, Machine, PAGES, passedTo, voted } from '../kit.ts'
 
 test('a page that a batch waits for does not wait behind other work of the disk', () => {
   const machine = new Machine(1, 16 * 1024)

@@ -1,5 +1,5 @@
-import type { DiskFile } from '../../src/index.js'
-import { FOLDER, Machine, PAGES, passedTo, promised, voted } from '../kit.js'
+import type { DiskFile } from '../../src/index.ts'
+import { FOLDER, Machine, PAGES, passedTo, promised, voted } from '../kit.ts'
 
 /**
  * A checkpoint does not repeat passed decrees, so that the next page begins empty and two such batches do not fit into

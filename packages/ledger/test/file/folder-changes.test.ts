@@ -1,8 +1,8 @@
 import fs from 'node:fs'
 import os from 'node:os'
 import { eventually } from '../../../../testing/eventually.js'
-import { type Ledger, NodeDisk, readLedger } from '../../src/index.js'
-import { digestOf, FOLDER, lawAt, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.js'
+import { type Ledger, NodeDisk, readLedger } from '../../src/index.ts'
+import { digestOf, FOLDER, lawAt, Machine, openOn, PAGES, passedTo, promised, voted } from '../kit.ts'
 
 /** Somebody else deletes, replaces or links the files of a ledger. */
 

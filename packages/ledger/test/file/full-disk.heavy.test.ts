@@ -1,7 +1,7 @@
 import { constants } from 'node:os'
 import { birthOf } from '@paxon/synod'
-import { openLedger } from '../../src/index.js'
-import { ALPHA, FOLDER, Machine, PAGES, voted } from '../kit.js'
+import { openLedger } from '../../src/index.ts'
+import { ALPHA, FOLDER, Machine, PAGES, voted } from '../kit.ts'
 
 const PREALLOCATED = `${PAGES}/blank`
 const hasPreallocated = (machine: Machine): boolean => machine.disk.list(PAGES)?.includes('blank') === true

@@ -1,10 +1,10 @@
 import fs from 'node:fs'
 import os from 'node:os'
 import { BrokenInvariantError } from '@paxon/synod'
-import type { Disk, DiskFile } from '../../src/disk/disk.js'
-import { FileOperationQueue, PagePreallocator, type PreallocatedFile } from '../../src/file/next-page.js'
-import { type Ledger, NodeDisk } from '../../src/index.js'
-import { Machine, passedTo, textOf, voted } from '../kit.js'
+import type { Disk, DiskFile } from '../../src/disk/disk.ts'
+import { FileOperationQueue, PagePreallocator, type PreallocatedFile } from '../../src/file/next-page.ts'
+import { type Ledger, NodeDisk } from '../../src/index.ts'
+import { Machine, passedTo, textOf, voted } from '../kit.ts'
 
 const STEP = 256 * 1024
 

@@ -1,4 +1,4 @@
-import { digestOf, Machine, passedTo, voted } from '../kit.js'
+import { digestOf, Machine, passedTo, voted } from '../kit.ts'
 
 /** Stored data of every release must open, so the bytes of a released format never change. */
 

@@ -1,9 +1,9 @@
 import { birthOf, type Entry, emptyDurableState, type LedgerRecord, nameOf, RangeMap } from '@paxon/synod'
 import * as fc from 'fast-check'
-import { readCheckpoint, writeCheckpoint } from '../../src/file/checkpoint.js'
-import { FrameBuffer, frameAt, MalformedError } from '../../src/file/checksummed-frame.js'
-import { readRecord, writeRecord } from '../../src/file/record.js'
-import { ALPHA, ballot, bytesOf, FOUNDING, plain } from '../kit.js'
+import { readCheckpoint, writeCheckpoint } from '../../src/file/checkpoint.ts'
+import { FrameBuffer, frameAt, MalformedError } from '../../src/file/checksummed-frame.ts'
+import { readRecord, writeRecord } from '../../src/file/record.ts'
+import { ALPHA, ballot, bytesOf, FOUNDING, plain } from '../kit.ts'
 
 const founding = {
   ...FOUNDING,

@@ -1,7 +1,7 @@
 import { birthOf } from '@paxon/synod'
-import { chanceOf } from '../../../../testing/chance.js'
-import { type Disk, type DiskFile, type Ledger, openLedger, PAGE_BYTES, SimulatedDisk } from '../../src/index.js'
-import { ALPHA, FOLDER, learnt, Machine, PAGES, passedTo, Queue, voted } from '../kit.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { type Disk, type DiskFile, type Ledger, openLedger, PAGE_BYTES, SimulatedDisk } from '../../src/index.ts'
+import { ALPHA, FOLDER, learnt, Machine, PAGES, passedTo, Queue, voted } from '../kit.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB

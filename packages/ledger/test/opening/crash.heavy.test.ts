@@ -1,5 +1,5 @@
 import type { LedgerRecord } from '@paxon/synod'
-import { ballot, expectHeld, FORMATS, FOUNDING, learnt, Machine, passedTo, promised, voted, writeAll } from '../kit.js'
+import { ballot, expectHeld, FORMATS, FOUNDING, learnt, Machine, passedTo, promised, voted, writeAll } from '../kit.ts'
 
 const SCRIPT: readonly (readonly LedgerRecord[])[] = [
   [{ type: 'Founded', founding: FOUNDING }, promised(1)],

@@ -1,5 +1,5 @@
 import { heldToOf } from '@paxon/synod'
-import { archivesIn, type Ledger, openReading, parliamentIn, readLedger } from '../../src/index.js'
+import { archivesIn, type Ledger, openReading, parliamentIn, readLedger } from '../../src/index.ts'
 import {
   ballot,
   CUT_FORMAT,
@@ -16,7 +16,7 @@ import {
   saveAgreed,
   textOf,
   voted,
-} from '../kit.js'
+} from '../kit.ts'
 
 const PAGE_BYTES = 32 * 1024
 /** About nine of them fill a page. */

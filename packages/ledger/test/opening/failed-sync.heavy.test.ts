@@ -1,5 +1,5 @@
-import type { Ledger } from '../../src/index.js'
-import { Machine, PAGES, passedTo, promised, voted } from '../kit.js'
+import type { Ledger } from '../../src/index.ts'
+import { Machine, PAGES, passedTo, promised, voted } from '../kit.ts'
 
 /**
  * After a sync that failed the system may let go of what the disk did not take, and no boot lies between

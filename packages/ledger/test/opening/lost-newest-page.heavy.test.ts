@@ -1,5 +1,5 @@
 import type { LedgerRecord } from '@paxon/synod'
-import { archivesIn, doubtedLedgersIn, type Ledger, openReading, readLedger } from '../../src/index.js'
+import { archivesIn, doubtedLedgersIn, type Ledger, openReading, readLedger } from '../../src/index.ts'
 import {
   CUT_FORMAT,
   expectHeld,
@@ -13,7 +13,7 @@ import {
   textOf,
   voted,
   writeAll,
-} from '../kit.js'
+} from '../kit.ts'
 
 const PAGE_BYTES = 16 * 1024
 /** The sector of a page that says that another page follows. */

@@ -1,7 +1,7 @@
 import { nameOf } from '@paxon/synod'
 import type { ParliamentError } from '@paxon/wire'
-import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.js'
-import { readLedger } from '../../src/index.js'
+import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.ts'
+import { readLedger } from '../../src/index.ts'
 import {
   ALPHA,
   ballot,
@@ -15,7 +15,7 @@ import {
   promised,
   textOf,
   voted,
-} from '../kit.js'
+} from '../kit.ts'
 
 /** The table of cases of docs/internals/LEDGER.md, one test a row at least. */
 

@@ -1,9 +1,9 @@
 import { LIVE_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
-import { BatchBuilder, SECTOR_BYTES } from '../../src/file/batch.js'
-import { BLOCK_BYTES, layoutOf, SEALS_END, sealOffset } from '../../src/file/page.js'
-import { salvageDecrees } from '../../src/index.js'
-import { ballot, FOLDER, learnt, Machine, PAGES, passedTo, textOf, voted } from '../kit.js'
+import { BatchBuilder, SECTOR_BYTES } from '../../src/file/batch.ts'
+import { BLOCK_BYTES, layoutOf, SEALS_END, sealOffset } from '../../src/file/page.ts'
+import { salvageDecrees } from '../../src/index.ts'
+import { ballot, FOLDER, learnt, Machine, PAGES, passedTo, textOf, voted } from '../kit.ts'
 
 /** What `refound` gets out of a damaged page. */
 

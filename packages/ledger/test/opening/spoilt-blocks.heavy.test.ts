@@ -1,9 +1,9 @@
 import { LIVE_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
-import { chanceOf } from '../../../../testing/chance.js'
-import { sealOffset } from '../../src/file/page.js'
-import { BLOCK_BYTES, type BlockFate, type Ledger, openReading, readHeader, readLedger } from '../../src/index.js'
-import { expectHeld, FOLDER, Machine, passedTo, textOf, voted, writeAll } from '../kit.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { sealOffset } from '../../src/file/page.ts'
+import { BLOCK_BYTES, type BlockFate, type Ledger, openReading, readHeader, readLedger } from '../../src/index.ts'
+import { expectHeld, FOLDER, Machine, passedTo, textOf, voted, writeAll } from '../kit.ts'
 
 /** A power loss leaves zeros or noise in whole blocks that were being written. */
 

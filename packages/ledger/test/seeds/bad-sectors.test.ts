@@ -1,7 +1,7 @@
 import { holdsDecree } from '@paxon/synod'
-import { chanceOf } from '../../../../testing/chance.js'
-import type { Ledger } from '../../src/index.js'
-import { ballot, Machine, PAGES, passedTo, promised, voted } from '../kit.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import type { Ledger } from '../../src/index.ts'
+import { ballot, Machine, PAGES, passedTo, promised, voted } from '../kit.ts'
 
 /** A sector that the disk cannot read is EIO for whatever is read with it. */
 

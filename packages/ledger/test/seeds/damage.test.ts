@@ -1,9 +1,9 @@
 import { SHORT_CHAIN_LEVEL } from '@paxon/law'
 import { applyRecord, birthOf } from '@paxon/synod'
-import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.js'
-import { readLedger } from '../../src/index.js'
-import { foldersIn, readOpening } from '../../src/opening/opening-cases.js'
-import { ALPHA, FOLDER, FOUNDING, Machine, PAGES, passedTo, plain, promised, textOf, voted } from '../kit.js'
+import { FOLLOWED_MARK, layoutOf } from '../../src/file/page.ts'
+import { readLedger } from '../../src/index.ts'
+import { foldersIn, readOpening } from '../../src/opening/opening-cases.ts'
+import { ALPHA, FOLDER, FOUNDING, Machine, PAGES, passedTo, plain, promised, textOf, voted } from '../kit.ts'
 
 /**
  * A sealed record that is damaged or missing must never be cut off as if it were a torn write: promises and votes would

@@ -1,7 +1,7 @@
 import { applyRecord, emptyDurableState, type LedgerRecord } from '@paxon/synod'
 import * as fc from 'fast-check'
-import { DecreeIndex } from '../../src/file/decree-index.js'
-import { ballot, bytesOf, Model, textOf } from '../kit.js'
+import { DecreeIndex } from '../../src/file/decree-index.ts'
+import { ballot, bytesOf, Model, textOf } from '../kit.ts'
 
 const RECORD_BYTES = 100
 

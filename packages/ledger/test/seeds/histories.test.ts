@@ -12,7 +12,7 @@ import {
   voted,
   type Written,
   writeAll,
-} from '../kit.js'
+} from '../kit.ts'
 
 /** Many lives of one ledger, one after the other. All is drawn, from one seed. */
 

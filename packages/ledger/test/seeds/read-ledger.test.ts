@@ -1,4 +1,4 @@
-import { type LedgerReading, openReading, readLedger, type WrittenRecord } from '../../src/index.js'
+import { type LedgerReading, openReading, readLedger, type WrittenRecord } from '../../src/index.ts'
 import {
   ALPHA,
   ballot,
@@ -13,7 +13,7 @@ import {
   promised,
   textOf,
   voted,
-} from '../kit.js'
+} from '../kit.ts'
 
 const decreesOf = (machine: Machine): unknown[] =>
   [...(readLedger(machine.disk, FOLDER)?.decrees() ?? [])].map(({ number, ballot: by, decree, passed }) => [

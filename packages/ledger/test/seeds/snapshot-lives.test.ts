@@ -1,6 +1,6 @@
 import { heldToOf } from '@paxon/synod'
 import * as fc from 'fast-check'
-import type { Ledger } from '../../src/index.js'
+import type { Ledger } from '../../src/index.ts'
 import {
   CUT_FORMAT,
   digestOf,
@@ -12,7 +12,7 @@ import {
   readDigest,
   textOf,
   voted,
-} from '../kit.js'
+} from '../kit.ts'
 
 /**
  * A ledger that is written, saved, cut, and left behind, whose process or machine ends between any two operations of

@@ -1,7 +1,7 @@
-import { temporaryFolder } from '../../../../testing/folder.js'
-import { NodeDisk } from '../../src/index.js'
-import { PIECE_BYTES } from '../../src/snapshots/snapshot-file.js'
-import { SyncPace } from '../../src/snapshots/sync-pace.js'
+import { temporaryFolder } from '../../../../testing/folder.ts'
+import { NodeDisk } from '../../src/index.ts'
+import { PIECE_BYTES } from '../../src/snapshots/snapshot-file.ts'
+import { SyncPace } from '../../src/snapshots/sync-pace.ts'
 import {
   digestOf,
   FOUNDING,
@@ -14,7 +14,7 @@ import {
   receiveAgreed,
   SNAPSHOTS,
   saveAgreed,
-} from '../kit.js'
+} from '../kit.ts'
 
 const founded = (machine: Machine) => {
   const ledger = machine.open()

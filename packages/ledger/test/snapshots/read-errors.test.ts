@@ -1,5 +1,5 @@
-import type { Ledger } from '../../src/index.js'
-import { bytesOf, CUT_FORMAT, Machine, passedTo, readDigest, SNAPSHOTS, saveAgreed, textOf, voted } from '../kit.js'
+import type { Ledger } from '../../src/index.ts'
+import { bytesOf, CUT_FORMAT, Machine, passedTo, readDigest, SNAPSHOTS, saveAgreed, textOf, voted } from '../kit.ts'
 
 /** A read can fail although every byte is intact, as on a network volume. That must delete nothing. */
 

@@ -1,5 +1,5 @@
-import { type Clock, systemClock } from '../clocks.js'
-import { type ProbingPage, probe } from './probe.js'
+import { type Clock, systemClock } from '../clocks.ts'
+import { type ProbingPage, probe } from './probe.ts'
 
 /** The features of a web page or worker that `Knocks` uses. */
 export interface Page extends ProbingPage {

@@ -1,5 +1,5 @@
 import { joined, messageOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
-import { type Clock, limitExchange, systemClock } from '../clocks.js'
+import { type Clock, limitExchange, systemClock } from '../clocks.ts'
 import {
   BROKEN,
   CLOSE_TIMEOUT_MS,
@@ -14,15 +14,15 @@ import {
   type ListenOptions,
   NETWORK_CLOSE,
   type Network,
-} from '../network.js'
+} from '../network.ts'
 import {
   DEFAULT_SETTINGS,
   dialLimitMs,
   dialledUrl,
   INVALID_ADDRESS,
   type WebSocketSettings,
-} from '../websocket/options.js'
-import { type Knocks, knocksOfThisPage } from './knocks.js'
+} from '../websocket/options.ts'
+import { type Knocks, knocksOfThisPage } from './knocks.ts'
 
 /** The part of the platform's `WebSocket` that is used here. Browsers, workers and Node have it. */
 export interface BrowserSocket {

@@ -1,5 +1,5 @@
-import { type EndOptions, type Later, MemoryLink, type Way } from './link.js'
-import type { MemoryListener } from './listener.js'
+import { type EndOptions, type Later, MemoryLink, type Way } from './link.ts'
+import type { MemoryListener } from './listener.ts'
 
 export interface MemoryHubOptions {
   /**

@@ -1,5 +1,5 @@
 import { joined } from '@paxon/wire'
-import type { Clock } from '../clocks.js'
+import type { Clock } from '../clocks.ts'
 import {
   BROKEN,
   CLOSE_TIMEOUT_MS,
@@ -8,7 +8,7 @@ import {
   closeReason,
   type FrameParts,
   NETWORK_CLOSE,
-} from '../network.js'
+} from '../network.ts'
 
 /**
  * Schedules a callback, like {@link Clock.after}. Every event of an in-memory network runs in such a callback.

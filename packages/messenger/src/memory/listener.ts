@@ -6,8 +6,8 @@ import {
   type ListenOptions,
   NETWORK_CLOSE,
   TOO_MANY_NEW,
-} from '../network.js'
-import type { Later, MemoryConnection } from './link.js'
+} from '../network.ts'
+import type { Later, MemoryConnection } from './link.ts'
 
 /** A listening port of an in-memory host, with its endpoints (doors) and their open connections. */
 export class MemoryListener implements Listener {

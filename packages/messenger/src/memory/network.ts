@@ -7,10 +7,10 @@ import {
   type Listener,
   type ListenOptions,
   type Network,
-} from '../network.js'
-import type { MemoryHub } from './hub.js'
-import type { Later, MemoryConnection } from './link.js'
-import { MemoryListener } from './listener.js'
+} from '../network.ts'
+import type { MemoryHub } from './hub.ts'
+import type { Later, MemoryConnection } from './link.ts'
+import { MemoryListener } from './listener.ts'
 
 /** The network of one process, on a host that others dial as `ws://host:port`. */
 export class MemoryNetwork implements Network {

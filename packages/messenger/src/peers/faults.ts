@@ -1,6 +1,6 @@
 import type { Name } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { type CloseReason, NETWORK_CLOSE } from '../network.js'
+import { type CloseReason, NETWORK_CLOSE } from '../network.ts'
 
 /** An error that closed a peer connection or kept a message from being sent. For logs and counters. */
 export interface Fault extends CloseReason {

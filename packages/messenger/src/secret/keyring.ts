@@ -1,4 +1,4 @@
-import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from './proofs.js'
+import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from './proofs.ts'
 
 /** A secret that is accepted in addition to this process's own, and never used to dial. */
 export interface OtherSecret {

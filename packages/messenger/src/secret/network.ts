@@ -1,7 +1,7 @@
 import { CLOSE, stretch } from '@paxon/wire'
-import type { Clock } from '../clocks.js'
-import { ConnectionRateLimit, hostOf } from '../connection-rate-limit.js'
-import { LogLimit } from '../log-limit.js'
+import type { Clock } from '../clocks.ts'
+import { ConnectionRateLimit, hostOf } from '../connection-rate-limit.ts'
+import { LogLimit } from '../log-limit.ts'
 import type {
   CloseReason,
   Connection,
@@ -13,11 +13,11 @@ import type {
   Listener,
   ListenOptions,
   Network,
-} from '../network.js'
-import { Keyring } from './keyring.js'
-import type { Mac, Secret } from './proofs.js'
-import { UNPROVED_MS, VerifyingDoor } from './verify-incoming.js'
-import { dialVerified } from './verify-outgoing.js'
+} from '../network.ts'
+import { Keyring } from './keyring.ts'
+import type { Mac, Secret } from './proofs.ts'
+import { UNPROVED_MS, VerifyingDoor } from './verify-incoming.ts'
+import { dialVerified } from './verify-outgoing.ts'
 
 /**
  * The maximum number of rejected connections reported per `REPORTING_MS`, so that a client with many addresses cannot

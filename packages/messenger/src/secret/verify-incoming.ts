@@ -8,10 +8,10 @@ import {
   type ProofFacts,
   tryDecode,
 } from '@paxon/wire'
-import type { Clock } from '../clocks.js'
-import type { CloseReason, Connection, Door, DoorName } from '../network.js'
-import { SECRET_REPLACED } from './held-connection.js'
-import type { AcceptedSecret, Keyring } from './keyring.js'
+import type { Clock } from '../clocks.ts'
+import type { CloseReason, Connection, Door, DoorName } from '../network.ts'
+import { SECRET_REPLACED } from './held-connection.ts'
+import type { AcceptedSecret, Keyring } from './keyring.ts'
 
 /** Limits for connections that have not authenticated yet. docs/reference/LIMITS.md lists them too. */
 

@@ -7,7 +7,7 @@ import {
   type ProofRole,
   tryDecode,
 } from '@paxon/wire'
-import { type Clock, limitExchange } from '../clocks.js'
+import { type Clock, limitExchange } from '../clocks.ts'
 import {
   type CloseReason,
   type Connection,
@@ -15,9 +15,9 @@ import {
   type DialOptions,
   NETWORK_CLOSE,
   type Network,
-} from '../network.js'
-import { HeldConnection, SECRET_REPLACED } from './held-connection.js'
-import type { AcceptedSecret } from './keyring.js'
+} from '../network.ts'
+import { HeldConnection, SECRET_REPLACED } from './held-connection.ts'
+import type { AcceptedSecret } from './keyring.ts'
 
 /**
  * How many bytes the listener may send before its proof is verified. Its first messages may directly follow the proof.

@@ -1,8 +1,8 @@
 import type { X509Certificate } from 'node:crypto'
 import { checkServerIdentity, createSecureContext } from 'node:tls'
 import { ParliamentError, showInvisible } from '@paxon/wire'
-import type { Pem, TlsIdentity, TlsOptions } from './option-types.js'
-import { certificatesIn, privateKeyIn, unusable } from './pem.js'
+import type { Pem, TlsIdentity, TlsOptions } from './option-types.ts'
+import { certificatesIn, privateKeyIn, unusable } from './pem.ts'
 
 // Rejects a certificate for this process that diallers would reject. A bad new certificate could otherwise go
 // unnoticed, since open connections keep working: it might reach all priests before a restart reveals it. These checks

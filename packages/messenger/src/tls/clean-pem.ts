@@ -1,5 +1,5 @@
-import type { Pem } from './option-types.js'
-import { certificatesIn, privateKeyIn } from './pem.js'
+import type { Pem } from './option-types.ts'
+import { certificatesIn, privateKeyIn } from './pem.ts'
 
 // These wrappers return strings rather than Node's crypto objects, since browser projects compile their declarations
 // without Node's types.

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { showInvisible } from '@paxon/wire'
-import type { DialFailure } from '../network.js'
+import type { DialFailure } from '../network.ts'
 
 /** Cached, because creating a context parses all its certificate authorities, which takes longer than a handshake. */
 const contexts = new WeakMap<readonly string[], SecureContext>()

@@ -1,5 +1,5 @@
-import { hostOf } from '../connection-rate-limit.js'
-import { realTime } from '../real-time.js'
+import { hostOf } from '../connection-rate-limit.ts'
+import { realTime } from '../real-time.ts'
 
 /**
  * How many handshakes start per event loop iteration. Each takes 1 to 4 ms of CPU. Node accepts one connection per

@@ -1,10 +1,10 @@
 import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
-import type { Clock } from '../clocks.js'
-import { LogLimit } from '../log-limit.js'
-import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
-import { type Credentials, credentialsFrom } from './certificate-checks.js'
-import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './option-types.js'
-import { handshakeFailure } from './try-certificates.js'
+import type { Clock } from '../clocks.ts'
+import { LogLimit } from '../log-limit.ts'
+import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.ts'
+import { type Credentials, credentialsFrom } from './certificate-checks.ts'
+import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './option-types.ts'
+import { handshakeFailure } from './try-certificates.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

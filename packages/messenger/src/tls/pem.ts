@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { fileText, ParliamentError } from '@paxon/wire'
-import { PEM_BYTES_MAX, type Pem } from './option-types.js'
+import { PEM_BYTES_MAX, type Pem } from './option-types.ts'
 
 // Parses loosely formatted PEM. Errors never quote its content, since a private key may have been given as a
 // certificate.

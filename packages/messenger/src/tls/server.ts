@@ -1,9 +1,9 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
-import { pathOf } from '../websocket/http-exchange.js'
-import type { HandshakeQueue } from './handshake-queue.js'
-import type { ListenTls } from './option-types.js'
+import { pathOf } from '../websocket/http-exchange.ts'
+import type { HandshakeQueue } from './handshake-queue.ts'
+import type { ListenTls } from './option-types.ts'
 
 /** The first byte of a TLS handshake. An HTTP request starts with a letter instead. */
 const HANDSHAKE = 0x16

@@ -1,8 +1,8 @@
 import { duplexPair } from 'node:stream'
 import { createServer } from 'node:tls'
-import { type Credentials, credentialsFrom } from './certificate-checks.js'
-import { dialTls, tlsFailureText } from './client.js'
-import type { TlsOptions } from './option-types.js'
+import { type Credentials, credentialsFrom } from './certificate-checks.ts'
+import { dialTls, tlsFailureText } from './client.ts'
+import type { TlsOptions } from './option-types.ts'
 
 /**
  * Returns why a client that trusts `options.ca` would reject `options.cert`; null if it would not, or there is no

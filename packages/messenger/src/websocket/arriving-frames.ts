@@ -1,4 +1,4 @@
-import type { WebSocketConnection } from './connection.js'
+import type { WebSocketConnection } from './connection.ts'
 
 /**
  * Caps the memory of partially received frames at one endpoint, which would otherwise grow with the number of

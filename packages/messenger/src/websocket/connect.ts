@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns'
 import { connect, isIP, type Socket } from 'node:net'
-import { lookUp } from './name-lookup.js'
+import { lookUp } from './name-lookup.ts'
 
 /**
  * If a host has several IP addresses, the next is tried after this delay (RFC 8305). It is short enough that a host 300

@@ -9,8 +9,8 @@ import {
   type FrameParts,
   isLoopback,
   NETWORK_CLOSE,
-} from '../network.js'
-import { writeMessage } from './write-message.js'
+} from '../network.ts'
+import { writeMessage } from './write-message.ts'
 
 /**
  * TCP keep-alive detects connections to vanished machines, which would otherwise keep counting towards the endpoint's

@@ -1,4 +1,4 @@
-import type { Connection, DialFailure } from '../network.js'
+import type { Connection, DialFailure } from '../network.ts'
 
 /** The maximum number of concurrent client dials in this process. Further ones are queued. */
 export const DIALS_AT_ONCE = 32

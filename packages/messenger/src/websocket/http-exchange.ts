@@ -1,6 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
+import type { HttpConnection, HttpExchange, HttpService } from '../http-service.ts'
 
 /**
  * How long an idle HTTP connection stays open. It exceeds the minute after which proxies close theirs. If we closed

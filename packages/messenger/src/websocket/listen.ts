@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { REQUIRES_TLS, SUBPROTOCOL } from '@paxon/wire'
 import { type WebSocket, WebSocketServer } from 'ws'
-import { systemClock } from '../clocks.js'
+import { systemClock } from '../clocks.ts'
 import {
   CLOSE_TIMEOUT_MS,
   type Door,
@@ -16,14 +16,14 @@ import {
   NETWORK_CLOSE,
   POST_BYTES_MAX,
   TOO_MANY_NEW,
-} from '../network.js'
-import { HANDSHAKES_WAITING, HandshakeQueue } from '../tls/handshake-queue.js'
-import { acceptTls } from '../tls/server.js'
-import { ArrivingFrames } from './arriving-frames.js'
-import { WebSocketConnection } from './connection.js'
-import { hasRoomFor, pathOf, serveHttp } from './http-exchange.js'
-import type { WebSocketSettings } from './options.js'
-import { SpareSockets } from './spare-sockets.js'
+} from '../network.ts'
+import { HANDSHAKES_WAITING, HandshakeQueue } from '../tls/handshake-queue.ts'
+import { acceptTls } from '../tls/server.ts'
+import { ArrivingFrames } from './arriving-frames.ts'
+import { WebSocketConnection } from './connection.ts'
+import { hasRoomFor, pathOf, serveHttp } from './http-exchange.ts'
+import type { WebSocketSettings } from './options.ts'
+import { SpareSockets } from './spare-sockets.ts'
 
 /**
  * The maximum size of request headers. Priests and citizens send about 300 bytes, but a browser adds the cookies of

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { definedOf, type Optional, SUBPROTOCOL, says } from '@paxon/wire'
 import WebSocket from 'ws'
-import { BrowserConnection, type BrowserSocket } from '../browser/network.js'
-import { limitExchange, systemClock } from '../clocks.js'
+import { BrowserConnection, type BrowserSocket } from '../browser/network.ts'
+import { limitExchange, systemClock } from '../clocks.ts'
 import {
   CLOSE_TIMEOUT_MS,
   type Connection,
@@ -15,14 +15,14 @@ import {
   type Listener,
   type ListenOptions,
   type Network,
-} from '../network.js'
-import { dialTls, tlsCauseOf, tlsFailureText } from '../tls/client.js'
-import { connectToHost, type DialError } from './connect.js'
-import { WebSocketConnection } from './connection.js'
-import { dialInTurn } from './dial-queue.js'
-import { listenForWebSockets } from './listen.js'
-import { slowLookupText } from './name-lookup.js'
-import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.js'
+} from '../network.ts'
+import { dialTls, tlsCauseOf, tlsFailureText } from '../tls/client.ts'
+import { connectToHost, type DialError } from './connect.ts'
+import { WebSocketConnection } from './connection.ts'
+import { dialInTurn } from './dial-queue.ts'
+import { listenForWebSockets } from './listen.ts'
+import { slowLookupText } from './name-lookup.ts'
+import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.ts'
 
 /** Connections over WebSocket, in Node. One port serves GET requests and all endpoints, which differ by path. */
 export class WebSocketNetwork implements Network {

@@ -1,4 +1,4 @@
-import type { DialOptions } from '../network.js'
+import type { DialOptions } from '../network.ts'
 
 /** Settings of Node's WebSocket network. docs/reference/LIMITS.md lists them too. */
 export interface WebSocketSettings {

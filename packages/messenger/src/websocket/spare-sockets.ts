@@ -1,4 +1,4 @@
-import { hostOf } from '../connection-rate-limit.js'
+import { hostOf } from '../connection-rate-limit.ts'
 
 interface Host<Socket> {
   readonly name: string

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { copyParts } from '@paxon/wire'
-import type { FrameParts } from '../network.js'
+import type { FrameParts } from '../network.ts'
 
 const FINAL_BINARY = 0x82
 const MASKED = 0x80

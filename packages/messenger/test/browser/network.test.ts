@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import WebSocket from 'ws'
-import { dial, openPort, Recorder } from '../../../../testing/messenger/port.js'
+import { dial, openPort, Recorder } from '../../../../testing/messenger/port.ts'
 import {
   BrowserConnection,
   BrowserNetwork,
   type BrowserSocket,
   type BrowserSocketClass,
-} from '../../src/browser/network.js'
-import * as forBrowsers from '../../src/browser.js'
-import * as forNode from '../../src/index.js'
+} from '../../src/browser/network.ts'
+import * as forBrowsers from '../../src/browser.ts'
+import * as forNode from '../../src/index.ts'
 
 const pageSockets = WebSocket as unknown as BrowserSocketClass
 

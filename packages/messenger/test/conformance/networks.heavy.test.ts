@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import WebSocket from 'ws'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { BrowserNetwork, type BrowserSocketClass } from '../../src/browser/network.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { BrowserNetwork, type BrowserSocketClass } from '../../src/browser/network.ts'
 import {
   AuthenticatedNetwork,
   type Mac,
@@ -13,9 +13,9 @@ import {
   TlsNetwork,
   WebSocketNetwork,
   webMac,
-} from '../../src/index.js'
-import { loopbackSetting, type Setting } from './scene.js'
-import { networkConformance } from './suite.js'
+} from '../../src/index.ts'
+import { loopbackSetting, type Setting } from './scene.ts'
+import { networkConformance } from './suite.ts'
 
 const withSecret = (inner: Network, mac: Mac = nodeMac): Network =>
   new AuthenticatedNetwork(inner, {

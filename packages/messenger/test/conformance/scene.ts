@@ -6,8 +6,8 @@ import {
   type PortOptions,
   type Recorder,
   reach,
-} from '../../../../testing/messenger/port.js'
-import type { DialOptions, DoorName, Network } from '../../src/index.js'
+} from '../../../../testing/messenger/port.ts'
+import type { DialOptions, DoorName, Network } from '../../src/index.ts'
 
 /** With more bytes buffered, send() must return false on every kind of network in these tests. */
 export const HIGH_WATER_BYTES = 1024 * 1024

@@ -1,6 +1,6 @@
-import { dial, LIMIT_BYTES, openPort, Recorder } from '../../../../testing/messenger/port.js'
-import type { Connection } from '../../src/index.js'
-import { HIGH_WATER_BYTES, Scene, type Setting } from './scene.js'
+import { dial, LIMIT_BYTES, openPort, Recorder } from '../../../../testing/messenger/port.ts'
+import type { Connection } from '../../src/index.ts'
+import { HIGH_WATER_BYTES, Scene, type Setting } from './scene.ts'
 
 /** What every kind of network must do. Each test gets new networks. */
 export function networkConformance(kind: string, setUp: () => Promise<Setting>): void {

@@ -9,7 +9,7 @@ import {
   MemoryHub,
   MemoryNetwork,
   nodeMac,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const admitted = (limit: ConnectionRateLimit, of: number, addressOf: (at: number) => string) =>
   Array.from({ length: of }, (_, at) => limit.admit(addressOf(at))).filter((isIn) => isIn).length

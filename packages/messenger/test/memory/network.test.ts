@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { Recorder } from '../../../../testing/messenger/port.js'
-import { type Connection, ManualClock, MemoryHub, type MemoryHubOptions, MemoryNetwork } from '../../src/index.js'
+import { Recorder } from '../../../../testing/messenger/port.ts'
+import { type Connection, ManualClock, MemoryHub, type MemoryHubOptions, MemoryNetwork } from '../../src/index.ts'
 
 const MAX = { maxFrameBytes: 1_000, maxConnections: 10 }
 

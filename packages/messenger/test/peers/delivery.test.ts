@@ -1,5 +1,5 @@
-import { ManualClock } from '../../src/index.js'
-import { Arrival, Delivery } from '../../src/peers/delivery.js'
+import { ManualClock } from '../../src/index.ts'
+import { Arrival, Delivery } from '../../src/peers/delivery.ts'
 
 function sender() {
   const clock = new ManualClock()

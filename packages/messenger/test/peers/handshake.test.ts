@@ -1,7 +1,7 @@
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodePeerFrame } from '@paxon/wire'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork, urlOf } from './test-network.js'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork, urlOf } from './test-network.ts'
 
 const OTHER_BIRTH = birthOf('0123456789abcdef')
 

@@ -1,8 +1,8 @@
 import { birthOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { MESSENGER_LIMITS, MemoryNetwork } from '../../src/index.js'
-import { ALPHA, ask, BETA, GAMMA, RawServer, TestNetwork, urlOf } from './test-network.js'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { MESSENGER_LIMITS, MemoryNetwork } from '../../src/index.ts'
+import { ALPHA, ask, BETA, GAMMA, RawServer, TestNetwork, urlOf } from './test-network.ts'
 
 /**
  * After so many ms a connection has lasted, so that the peer is dialled again without a pause. It is also longer than

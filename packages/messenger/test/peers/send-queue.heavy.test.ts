@@ -9,10 +9,10 @@ import {
   RUN_MAX,
 } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { messagesOf } from '../../../../testing/wire/arbitraries.js'
-import { messageOf } from '../../../../testing/wire/builders.js'
-import { FrameEncoder, PendingFrame, sizeOfForwarded, sizeOfMessage } from '../../src/peers/send-queue.js'
-import { ask, page } from './test-network.js'
+import { messagesOf } from '../../../../testing/wire/arbitraries.ts'
+import { messageOf } from '../../../../testing/wire/builders.ts'
+import { FrameEncoder, PendingFrame, sizeOfForwarded, sizeOfMessage } from '../../src/peers/send-queue.ts'
+import { ask, page } from './test-network.ts'
 
 /** Messages with the shortest and the longest values. */
 const number = fc.constantFrom(1, 1234, Number.MAX_SAFE_INTEGER)

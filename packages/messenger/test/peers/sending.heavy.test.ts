@@ -1,8 +1,8 @@
 import type { Message } from '@paxon/synod'
 import { CLOSE, encodePeerFrame, MESSAGES_MAX } from '@paxon/wire'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { MESSENGER_LIMITS, type MessengerLimits, NETWORK_CLOSE } from '../../src/index.js'
-import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork } from './test-network.js'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { MESSENGER_LIMITS, type MessengerLimits, NETWORK_CLOSE } from '../../src/index.ts'
+import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork } from './test-network.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB

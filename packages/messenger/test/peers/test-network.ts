@@ -1,6 +1,6 @@
 import { type Identity, type Message, type Name, nameOf } from '@paxon/synod'
 import { decodeHello, decodePeerFrame, encodeHello, type PeerFrame, type PeerHello } from '@paxon/wire'
-import { helloOf, messageOf } from '../../../../testing/wire/builders.js'
+import { helloOf, messageOf } from '../../../../testing/wire/builders.ts'
 import {
   type CloseReason,
   type Connection,
@@ -13,7 +13,7 @@ import {
   Messenger,
   type MessengerOptions,
   type Network,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 export const ALPHA = nameOf('alpha')
 export const BETA = nameOf('beta')

@@ -2,11 +2,11 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import type { Message, Name } from '@paxon/synod'
 import { eventually } from '../../../../testing/eventually.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { type Listener, ManualClock, Messenger, systemClock, TlsNetwork, WebSocketNetwork } from '../../src/index.js'
-import { MESSENGER_LIMITS } from '../../src/peers/limits.js'
-import { ALPHA, BETA, page } from './test-network.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { type Listener, ManualClock, Messenger, systemClock, TlsNetwork, WebSocketNetwork } from '../../src/index.ts'
+import { MESSENGER_LIMITS } from '../../src/peers/limits.ts'
+import { ALPHA, BETA, page } from './test-network.ts'
 
 /** The sockets are real. The messengers' clock is moved by hand, so a busy machine does not look like a silent peer. */
 const { silentMs } = MESSENGER_LIMITS

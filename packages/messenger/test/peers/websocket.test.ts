@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import type { Message, Name } from '@paxon/synod'
-import { chanceOf } from '../../../../testing/chance.js'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { type Listener, Messenger, type MessengerLimits, systemClock, WebSocketNetwork } from '../../src/index.js'
-import { ALPHA, ask, BETA, page } from './test-network.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { type Listener, Messenger, type MessengerLimits, systemClock, WebSocketNetwork } from '../../src/index.ts'
+import { ALPHA, ask, BETA, page } from './test-network.ts'
 
 const DEADLINE_MS = 4_000
 

@@ -1,6 +1,6 @@
 import { CLOSE } from '@paxon/wire'
-import { type AuthenticatedNetwork, type Connection, type Door, type Mac, nodeMac } from '../../src/index.js'
-import { Dialler, ProtectedDoors, SECRET } from './protected-doors.js'
+import { type AuthenticatedNetwork, type Connection, type Door, type Mac, nodeMac } from '../../src/index.ts'
+import { Dialler, ProtectedDoors, SECRET } from './protected-doors.ts'
 
 const NEXT = 'the next secret of all'
 const BILLING = 'the secret of billing'

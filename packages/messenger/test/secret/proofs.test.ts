@@ -1,6 +1,6 @@
 import type { ProofFacts } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { isSameText, type Mac, missingWebMacReason, nodeMac, SecretProofs, webMac } from '../../src/index.js'
+import { isSameText, type Mac, missingWebMacReason, nodeMac, SecretProofs, webMac } from '../../src/index.ts'
 
 const proofOf = (secret: string | Uint8Array, facts: ProofFacts, mac: Mac = nodeMac): Promise<string> =>
   new Promise((resolve) => new SecretProofs(secret, mac).make(facts, resolve))

@@ -1,8 +1,8 @@
 import { encodeProofMessage } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { type Mac, nodeMac } from '../../src/index.js'
-import { UNPROVED_MAX } from '../../src/secret/verify-incoming.js'
-import { Dialler, ProtectedDoors, proofOf, SECRET } from './protected-doors.js'
+import { type Mac, nodeMac } from '../../src/index.ts'
+import { UNPROVED_MAX } from '../../src/secret/verify-incoming.ts'
+import { Dialler, ProtectedDoors, proofOf, SECRET } from './protected-doors.ts'
 
 const NONCE = 'ab'.repeat(16)
 const FRAME = Buffer.from('a frame')

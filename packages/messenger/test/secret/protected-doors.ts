@@ -12,7 +12,7 @@ import {
   nodeMac,
   type RejectedConnection,
   SecretProofs,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 export const SECRET = 'open sesame, please'
 const PORT = 4700

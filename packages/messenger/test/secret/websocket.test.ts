@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { dial, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
-import { RawClient } from '../../../../testing/messenger/raw-client.js'
-import { AuthenticatedNetwork, nodeMac, systemClock, WebSocketNetwork } from '../../src/index.js'
-import { SPARE_SOCKETS } from '../../src/websocket/listen.js'
+import { dial, openPort, type Port, reach } from '../../../../testing/messenger/port.ts'
+import { RawClient } from '../../../../testing/messenger/raw-client.ts'
+import { AuthenticatedNetwork, nodeMac, systemClock, WebSocketNetwork } from '../../src/index.ts'
+import { SPARE_SOCKETS } from '../../src/websocket/listen.ts'
 
 const SECRET = 'open sesame, please'
 const NONCE = 'ab'.repeat(16)

@@ -1,8 +1,8 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { ParliamentError } from '@paxon/wire'
-import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
-import { PEM_BYTES_MAX, type TlsOptions, tryCertificates } from '../../src/index.js'
-import { credentialsFrom } from '../../src/tls/certificate-checks.js'
+import { Authority, DAY_MS } from '../../../../testing/messenger/authority.ts'
+import { PEM_BYTES_MAX, type TlsOptions, tryCertificates } from '../../src/index.ts'
+import { credentialsFrom } from '../../src/tls/certificate-checks.ts'
 
 const root = new Authority()
 const other = new Authority()

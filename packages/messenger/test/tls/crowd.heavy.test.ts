@@ -3,10 +3,10 @@ import { connect, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { soon } from '../../../../testing/eventually.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { openPort, type Port, type PortOptions } from '../../../../testing/messenger/port.js'
-import { systemClock, TlsNetwork, WebSocketNetwork } from '../../src/index.js'
-import { SPARE_SOCKETS } from '../../src/websocket/listen.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { openPort, type Port, type PortOptions } from '../../../../testing/messenger/port.ts'
+import { systemClock, TlsNetwork, WebSocketNetwork } from '../../src/index.ts'
+import { SPARE_SOCKETS } from '../../src/websocket/listen.ts'
 
 const [CROWD, NEIGHBOUR] = ['127.0.0.1', '127.0.0.2']
 

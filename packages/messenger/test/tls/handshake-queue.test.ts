@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { HandshakeQueue } from '../../src/tls/handshake-queue.js'
+import { HandshakeQueue } from '../../src/tls/handshake-queue.ts'
 
 const ROOMY = { freeSockets: () => 1_000, onBegun() {} }
 

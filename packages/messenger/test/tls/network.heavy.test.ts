@@ -4,9 +4,9 @@ import { createConnection, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { REQUIRES_TLS } from '@paxon/wire'
-import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
-import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
-import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
+import { Authority, DAY_MS } from '../../../../testing/messenger/authority.ts'
+import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.ts'
+import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.ts'
 import {
   type Clock,
   ManualClock,
@@ -15,9 +15,9 @@ import {
   TlsNetwork,
   type TlsOptions,
   WebSocketNetwork,
-} from '../../src/index.js'
-import { END_WARNING_MS, FAILURES_LOGGED_MAX, FAILURES_MS } from '../../src/tls/network.js'
-import { SPARE_SOCKETS } from '../../src/websocket/listen.js'
+} from '../../src/index.ts'
+import { END_WARNING_MS, FAILURES_LOGGED_MAX, FAILURES_MS } from '../../src/tls/network.ts'
+import { SPARE_SOCKETS } from '../../src/websocket/listen.ts'
 
 const authority = new Authority()
 const ca = authority.cert

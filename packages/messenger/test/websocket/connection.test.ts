@@ -1,11 +1,11 @@
 import dns from 'node:dns'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as fc from 'fast-check'
-import type { Recorder } from '../../../../testing/messenger/port.js'
-import { inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
-import { clientFrame, closeCodeAtEnd, RawClient } from '../../../../testing/messenger/raw-client.js'
-import { WebSocketNetwork } from '../../src/index.js'
-import { WebSocketConnection } from '../../src/websocket/connection.js'
+import type { Recorder } from '../../../../testing/messenger/port.ts'
+import { inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.ts'
+import { clientFrame, closeCodeAtEnd, RawClient } from '../../../../testing/messenger/raw-client.ts'
+import { WebSocketNetwork } from '../../src/index.ts'
+import { WebSocketConnection } from '../../src/websocket/connection.ts'
 
 const network = new WebSocketNetwork()
 const TEXT = 1

@@ -1,4 +1,4 @@
-import { DIALS_AT_ONCE, dialInTurn } from '../../src/websocket/dial-queue.js'
+import { DIALS_AT_ONCE, dialInTurn } from '../../src/websocket/dial-queue.ts'
 
 test('dials to a silent host do not hold up those to another, which begin one at a time', () => {
   const begun: string[] = []

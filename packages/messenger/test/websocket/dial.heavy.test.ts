@@ -5,10 +5,10 @@ import net, { type AddressInfo, createServer as createTcpServer, type Server as 
 import { createServer as createTlsServer } from 'node:tls'
 import WebSocket, { WebSocketServer } from 'ws'
 import { eventually } from '../../../../testing/eventually.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.js'
-import { WebSocketNetwork } from '../../src/index.js'
-import { DIALS_AT_ONCE } from '../../src/websocket/dial-queue.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.ts'
+import { WebSocketNetwork } from '../../src/index.ts'
+import { DIALS_AT_ONCE } from '../../src/websocket/dial-queue.ts'
 
 const network = new WebSocketNetwork()
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect, Server } from 'node:net'
-import { dial, openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.js'
-import { clientFrame, RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
-import { type DoorName, POST_BYTES_MAX, WebSocketNetwork } from '../../src/index.js'
+import { dial, openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.ts'
+import { clientFrame, RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.ts'
+import { type DoorName, POST_BYTES_MAX, WebSocketNetwork } from '../../src/index.ts'
 
 const network = new WebSocketNetwork()
 let port: Port

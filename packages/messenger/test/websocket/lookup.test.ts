@@ -2,9 +2,9 @@ import { createSocket } from 'node:dgram'
 import dns from 'node:dns'
 import { once } from 'node:events'
 import fs from 'node:fs'
-import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.js'
-import { WebSocketNetwork } from '../../src/index.js'
-import { lookUp, slowLookupText } from '../../src/websocket/name-lookup.js'
+import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.ts'
+import { WebSocketNetwork } from '../../src/index.ts'
+import { lookUp, slowLookupText } from '../../src/websocket/name-lookup.ts'
 
 const [A, AAAA] = [1, 28]
 const LOOPBACK = { [A]: [127, 0, 0, 1], [AAAA]: [...Array<number>(15).fill(0), 1] }

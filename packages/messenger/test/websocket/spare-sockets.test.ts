@@ -1,5 +1,5 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { SpareSockets } from '../../src/websocket/spare-sockets.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { SpareSockets } from '../../src/websocket/spare-sockets.ts'
 
 test('the socket that is taken is always the oldest of a host that has most', () => {
   const [chance, spare] = [chanceOf(1), new SpareSockets<number>()]

@@ -1,8 +1,8 @@
 import { type PriestAnswer, slowLookupText } from '@paxon/messenger'
 import { type CharterFile, counted, type LoadedCharter } from '@paxon/wire'
-import { statusIn } from '../survey/ask-all-priests.js'
-import type { Found, Visit } from './find-priests.js'
-import type { LocalCharter } from './local-charter.js'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import type { Found, Visit } from './find-priests.ts'
+import type { LocalCharter } from './local-charter.ts'
 
 /** Whether one priest has loaded the local charter. */
 export interface Compared {

@@ -1,8 +1,8 @@
 import { isShutOut, type PriestAnswer, withTls } from '@paxon/messenger'
 import { decodeClients, type LoadedCharter, neededNames, type RollState, rollOf, type Told } from '@paxon/wire'
-import { statusIn } from '../survey/ask-all-priests.js'
-import { type Introduction, namedIn, Survey } from '../survey/survey.js'
-import type { LocalCharter } from './local-charter.js'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import { type Introduction, namedIn, Survey } from '../survey/survey.ts'
+import type { LocalCharter } from './local-charter.ts'
 
 // Discovers the priests that must have the charter, without connecting to those that were removed from the roll.
 

@@ -4,8 +4,8 @@ import { basename } from 'node:path'
 import { cleanCertificates, cleanPrivateKey, PEM_BYTES_MAX } from '@paxon/messenger'
 import { checkSecrets, rightsDigestOf } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { type Charter, charterFile, NEW_SECRET, OLD_SECRET, readCharter } from '../charter/charter.js'
-import { readSecrets } from '../reloading/secrets.js'
+import { type Charter, charterFile, NEW_SECRET, OLD_SECRET, readCharter } from '../charter/charter.ts'
+import { readSecrets } from '../reloading/secrets.ts'
 
 export interface Authority {
   /** The SHA-256 fingerprint of the CA certificate. */

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { type LoadedCharter, shellWord } from '@paxon/wire'
-import { NEW_SECRET, OLD_SECRET } from '../charter/charter.js'
-import { usesCaKey } from './differences.js'
-import type { Authority, LocalCharter } from './local-charter.js'
+import { NEW_SECRET, OLD_SECRET } from '../charter/charter.ts'
+import { usesCaKey } from './differences.ts'
+import type { Authority, LocalCharter } from './local-charter.ts'
 
 // Determines the stage of a secret or CA rotation, and the next step once every priest has loaded the charter.
 

@@ -1,10 +1,10 @@
 import { withoutControls } from '@paxon/law'
 import { counted, shellWord, timeText } from '@paxon/wire'
-import type { Charter } from '../charter/charter.js'
-import { advice, forCompose } from '../output/advice.js'
-import type { Compared } from './differences.js'
-import type { AuthorityStage, SecretStage, Step } from './next-step.js'
-import type { CharterReport, OldSecretUser } from './report.js'
+import type { Charter } from '../charter/charter.ts'
+import { advice, forCompose } from '../output/advice.ts'
+import type { Compared } from './differences.ts'
+import type { AuthorityStage, SecretStage, Step } from './next-step.ts'
+import type { CharterReport, OldSecretUser } from './report.ts'
 
 const STATES: Readonly<Record<Compared['state'], string>> = {
   same: 'has this charter',

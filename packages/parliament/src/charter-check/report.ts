@@ -1,9 +1,9 @@
 import { type CharterUse, changeOf, clientLabel, neededNames, programOf } from '@paxon/wire'
-import { advice } from '../output/advice.js'
-import { statusIn } from '../survey/ask-all-priests.js'
-import { type Compared, compareAll, loadedIn, usesCaKey } from './differences.js'
-import type { Found } from './find-priests.js'
-import { type LocalCharter, strayKey } from './local-charter.js'
+import { advice } from '../output/advice.ts'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import { type Compared, compareAll, loadedIn, usesCaKey } from './differences.ts'
+import type { Found } from './find-priests.ts'
+import { type LocalCharter, strayKey } from './local-charter.ts'
 import {
   type AuthorityStage,
   authorityStageOf,
@@ -12,7 +12,7 @@ import {
   type SecretStage,
   type Step,
   secretStageOf,
-} from './next-step.js'
+} from './next-step.ts'
 
 /** A client that uses or has used the old main secret, or an account secret derived from it. */
 export interface OldSecretUser {

@@ -2,10 +2,10 @@ import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { cleanCertificates, PEM_BYTES_MAX } from '@paxon/messenger'
 import { ParliamentError, quoted } from '@paxon/wire'
-import { inputJson } from '../input/json-input.js'
-import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.js'
-import { fileBytes, shownPath } from '../input/value-parsers.js'
-import { type Founder, foundersFrom } from './hosts.js'
+import { inputJson } from '../input/json-input.ts'
+import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.ts'
+import { fileBytes, shownPath } from '../input/value-parsers.ts'
+import { type Founder, foundersFrom } from './hosts.ts'
 
 // A charter is a folder with the secrets, the CA and the configuration that all machines of a parliament share. It
 // needs no subfolders and its files may be symlinks, so that it can be mounted as a Kubernetes Secret.

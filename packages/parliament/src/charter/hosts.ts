@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { isLoopback } from '@paxon/messenger'
 import { ISLAND_NAMES, type Name, SEATS_MAX } from '@paxon/synod'
 import { cleanText, hideCredentials, ParliamentError, quoted } from '@paxon/wire'
-import { hostPortText, isWildcard, name as nameFrom } from '../input/value-parsers.js'
+import { hostPortText, isWildcard, name as nameFrom } from '../input/value-parsers.ts'
 
 // Hosts as users write them for `init` and `serve`: `[NAME=]HOST[:PORT]`.
 

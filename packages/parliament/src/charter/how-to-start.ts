@@ -2,9 +2,9 @@ import { statSync } from 'node:fs'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
 import { commandLine, shellWord } from '@paxon/wire'
-import { warn } from '../output/print-and-exit-codes.js'
-import type { Charter } from './charter.js'
-import { hostText } from './hosts.js'
+import { warn } from '../output/print-and-exit-codes.ts'
+import type { Charter } from './charter.ts'
+import { hostText } from './hosts.ts'
 
 export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>) =>
   founders.map((each) => `  ${commandLine('serve', [], { charter: dir, host: hostText(each, founders) })}`)

@@ -3,8 +3,8 @@ import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { keepOutOfGit } from '@paxon/ledger'
 import { checkOptionsOf, secretWeakness } from '@paxon/messenger'
 import { listOf, ParliamentError } from '@paxon/wire'
-import { charterFiles, configOf } from './charter.js'
-import { type Founder, foundersFrom } from './hosts.js'
+import { charterFiles, configOf } from './charter.ts'
+import { type Founder, foundersFrom } from './hosts.ts'
 
 /** The options of {@link writeCharter}. */
 export interface WriteCharterOptions {
@@ -30,7 +30,7 @@ export async function writeCharter(options: WriteCharterOptions): Promise<readon
   const founders = foundersFrom(hosts.map(String).flatMap(listOf))
   const weakness = secret === secret.trim() ? secretWeakness(secret) : 'has white space around it'
   if (weakness !== null) throw usage(`the secret ${weakness}: give another, or leave it out for a random one`)
-  const authority = (await import('./x509.js')).newAuthority(Date.now())
+  const authority = (await import('./x509.ts')).newAuthority(Date.now())
   const files = charterFiles(dir)
   const advice = 'and a charter is never overwritten: use that one, or name another folder with --charter'
   await writeAllOrNone(dir, advice, {

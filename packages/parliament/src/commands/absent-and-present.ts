@@ -1,10 +1,10 @@
 import { setPresence } from '@paxon/god'
-import { command } from '../define-command.js'
-import { secretFrom } from '../input/secret-file.js'
-import { priestArgument } from '../input/value-parsers.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { command } from '../define-command.ts'
+import { secretFrom } from '../input/secret-file.ts'
+import { priestArgument } from '../input/value-parsers.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.ts'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({

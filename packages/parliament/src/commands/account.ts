@@ -9,13 +9,13 @@ import type {
 } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { cleanText, counted, ParliamentError, quoted, sizeText, timeText } from '@paxon/wire'
-import { type Command, command } from '../define-command.js'
-import { flag, type Reader, type Setting, type Settings, type Values, value } from '../input/settings.js'
-import { keyTtl as daysOrLess, wholeNumber } from '../input/value-parsers.js'
-import { advice } from '../output/advice.js'
-import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { quotaText } from '../survey/status-table.js'
+import { type Command, command } from '../define-command.ts'
+import { flag, type Reader, type Setting, type Settings, type Values, value } from '../input/settings.ts'
+import { keyTtl as daysOrLess, wholeNumber } from '../input/value-parsers.ts'
+import { advice } from '../output/advice.ts'
+import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
+import { quotaText } from '../survey/status-table.ts'
 
 // Defines the flag `--read` or `--write`. Neither can be set in a config file, where it would apply to every account.
 

@@ -12,13 +12,13 @@ import {
   type WithClients,
   withClients,
 } from '@paxon/wire'
-import type { Values } from '../input/settings.js'
-import { printNote } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { timesOf } from '../scaled-timeouts.js'
-import { type citizenSettings, priestAddresses } from '../settings/priests.js'
-import { countdown } from '../settings/shared-flags.js'
-import { accessWith, askStatus, surveyPriests } from '../survey/ask-all-priests.js'
+import type { Values } from '../input/settings.ts'
+import { printNote } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { timesOf } from '../scaled-timeouts.ts'
+import { type citizenSettings, priestAddresses } from '../settings/priests.ts'
+import { countdown } from '../settings/shared-flags.ts'
+import { accessWith, askStatus, surveyPriests } from '../survey/ask-all-priests.ts'
 
 type Where = Values<typeof citizenSettings>
 

@@ -1,11 +1,11 @@
 import { auditJson, audit as auditOf, auditProse, figure } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { wholeNumber } from '../input/value-parsers.js'
-import { EXIT, print, printLines, wantsColours } from '../output/print-and-exit-codes.js'
-import { colouredAudit } from '../output/story-lines.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { wholeNumber } from '../input/value-parsers.ts'
+import { EXIT, print, printLines, wantsColours } from '../output/print-and-exit-codes.ts'
+import { colouredAudit } from '../output/story-lines.ts'
 
 const settings = {
   decree: value<number | null>(

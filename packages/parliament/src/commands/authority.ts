@@ -1,10 +1,10 @@
 import { ParliamentError, shellWord } from '@paxon/wire'
-import { readCharter } from '../charter/charter.js'
-import { writeAllOrNone } from '../charter/write-charter.js'
-import { command } from '../define-command.js'
-import { advice, forCompose } from '../output/advice.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { charterDir, compose, pastablePath } from '../settings/charter.js'
+import { readCharter } from '../charter/charter.ts'
+import { writeAllOrNone } from '../charter/write-charter.ts'
+import { command } from '../define-command.ts'
+import { advice, forCompose } from '../output/advice.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { charterDir, compose, pastablePath } from '../settings/charter.ts'
 
 export const authority = command({
   usage: 'authority',
@@ -16,7 +16,7 @@ export const authority = command({
       throw new ParliamentError('USAGE', 'an authority belongs to a charter: name it with --charter')
     const { files } = readCharter(charter)
     const [cert, key] = [`${files.ca}.new`, `${files.caKey}.new`]
-    const made = (await import('../charter/x509.js')).newAuthority(Date.now())
+    const made = (await import('../charter/x509.ts')).newAuthority(Date.now())
     const check = advice('charter', [], { charter })
     const begun = `so a change of the authority has begun: "${check}" prints its next step`
     await writeAllOrNone(charter, begun, { [cert]: made.cert, [key]: made.key })

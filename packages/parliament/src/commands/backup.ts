@@ -2,14 +2,14 @@ import type { CallOptions, Citizen } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import { BackupCheck, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError, sizeText } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { orNull, type Settings, value } from '../input/settings.js'
-import { keyTtl, path, wholeNumber } from '../input/value-parsers.js'
-import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
-import { writeBackupFile } from '../output/backup-target.js'
-import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.js'
-import { Progress } from '../output/progress.js'
-import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.js'
+import { command } from '../define-command.ts'
+import { orNull, type Settings, value } from '../input/settings.ts'
+import { keyTtl, path, wholeNumber } from '../input/value-parsers.ts'
+import { addBackup, makeBackupFolder } from '../output/backup-folder.ts'
+import { writeBackupFile } from '../output/backup-target.ts'
+import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.ts'
+import { Progress } from '../output/progress.ts'
+import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.ts'
 
 const settings = {
   to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {
@@ -47,7 +47,7 @@ export const backup = command({
     if (keep !== null) {
       if (file === null) throw new ParliamentError('USAGE', '--keep needs a folder: give it one, such as --to backups')
       await makeBackupFolder(file)
-      const skipped = ageMs === null ? null : await (await import('./backup-due.js')).whyNotDue(file, ageMs, values)
+      const skipped = ageMs === null ? null : await (await import('./backup-due.ts')).whyNotDue(file, ageMs, values)
       if (skipped !== null) {
         if (json) process.stderr.write(`${jsonLine({ skipped })}\n`)
         // Print only on a terminal: under cron the note would fill the log, or send a mail on each run.

@@ -1,12 +1,12 @@
 import type { InquiryOptions } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import { ParliamentError, quoted, utf8 } from '@paxon/wire'
-import { type Call, command } from '../define-command.js'
-import { inputJson } from '../input/json-input.js'
-import { utf8Argument } from '../input/value-parsers.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { readSettings, recencyOf } from './inquire.js'
+import { type Call, command } from '../define-command.ts'
+import { inputJson } from '../input/json-input.ts'
+import { utf8Argument } from '../input/value-parsers.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
+import { readSettings, recencyOf } from './inquire.ts'
 
 const ARGUMENTS = `each is JSON, or else a string: 30 is a number, and ada and '"30"' are strings`
 

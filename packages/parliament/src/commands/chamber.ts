@@ -3,12 +3,12 @@ import { get as secureGet } from 'node:https'
 import { json as jsonOf } from 'node:stream/consumers'
 import { isLoopback, type TlsOptions } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { secretFrom } from '../input/secret-file.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { chamberToken, givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { originFrom } from '../settings/shared-flags.js'
+import { command } from '../define-command.ts'
+import { secretFrom } from '../input/secret-file.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { chamberToken, givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.ts'
+import { originFrom } from '../settings/shared-flags.ts'
 
 export const chamber = command({
   usage: 'chamber',

@@ -9,14 +9,14 @@ import {
   sizeText,
   timeText,
 } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { duration, oneOf } from '../input/value-parsers.js'
-import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
-import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
-import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.js'
-import { networkDefault } from '../settings/shared-flags.js'
-import { askForClients } from './ask-for-clients.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { duration, oneOf } from '../input/value-parsers.ts'
+import { EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.ts'
+import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.ts'
+import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.ts'
+import { networkDefault } from '../settings/shared-flags.ts'
+import { askForClients } from './ask-for-clients.ts'
 
 const SHOWN_MAX = 20
 

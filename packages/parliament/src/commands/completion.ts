@@ -1,5 +1,5 @@
-import { command } from '../define-command.js'
-import { EXIT } from '../output/print-and-exit-codes.js'
+import { command } from '../define-command.ts'
+import { EXIT } from '../output/print-and-exit-codes.ts'
 
 export const completion = command({
   usage: 'completion',

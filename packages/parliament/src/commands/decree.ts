@@ -1,8 +1,8 @@
 import type { Citizen, Put, TransactRequest, TransactStep, WriteOptions } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError, sizeText } from '@paxon/wire'
-import { type Call, type Command, command } from '../define-command.js'
-import { flag, type Settings, type Values, value } from '../input/settings.js'
+import { type Call, type Command, command } from '../define-command.ts'
+import { flag, type Settings, type Values, value } from '../input/settings.ts'
 import {
   bytesOrStdin,
   keyArgument,
@@ -12,10 +12,10 @@ import {
   utf8Argument,
   valueOrStdin,
   wholeNumber,
-} from '../input/value-parsers.js'
-import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
-import { withUndoLine } from '../output/undo-line.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+} from '../input/value-parsers.ts'
+import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.ts'
+import { withUndoLine } from '../output/undo-line.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 /**
  * A write operation shared by two commands: `decree put` prints a line for humans and uses the common exit codes, while
@@ -335,7 +335,7 @@ const transact = command({
 /** Parses the transaction's JSON; the client library validates its content. @throws ParliamentError USAGE */
 async function transactionFrom(bytes: Uint8Array) {
   // Imported lazily, so that `put` and the other writes start quickly.
-  const { inputJson } = await import('../input/json-input.js')
+  const { inputJson } = await import('../input/json-input.ts')
   try {
     return inputJson(bytes) as TransactRequest<readonly TransactStep[], readonly TransactStep[]>
   } catch (error) {

@@ -1,11 +1,11 @@
 import { commandGod, endIsland } from '@paxon/god'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { secretFrom } from '../input/secret-file.js'
-import { openStderrLog } from '../output/logger.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { command } from '../define-command.ts'
+import { secretFrom } from '../input/secret-file.ts'
+import { openStderrLog } from '../output/logger.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.ts'
 
 export const down = command({
   usage: 'down',

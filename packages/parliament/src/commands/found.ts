@@ -1,13 +1,13 @@
-import { command } from '../define-command.js'
-import { value } from '../input/settings.js'
-import { duration } from '../input/value-parsers.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { FOUND_MS, found as foundParliament } from '../serving/found.js'
-import { charterDir, requiredCharter } from '../settings/charter.js'
-import { at } from '../settings/priests.js'
-import { networkDefault, roundTrip } from '../settings/shared-flags.js'
-import { tlsCa } from '../settings/tls.js'
+import { command } from '../define-command.ts'
+import { value } from '../input/settings.ts'
+import { duration } from '../input/value-parsers.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { FOUND_MS, found as foundParliament } from '../serving/found.ts'
+import { charterDir, requiredCharter } from '../settings/charter.ts'
+import { at } from '../settings/priests.ts'
+import { networkDefault, roundTrip } from '../settings/shared-flags.ts'
+import { tlsCa } from '../settings/tls.ts'
 
 export const found = command({
   usage: 'found',

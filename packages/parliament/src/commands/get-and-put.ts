@@ -1,12 +1,12 @@
 import type { Got } from '@paxon/citizen'
 import { isOutage, ParliamentError } from '@paxon/wire'
-import { type Call, type Command, command } from '../define-command.js'
-import { flag, type Settings } from '../input/settings.js'
-import { keyArgument } from '../input/value-parsers.js'
-import { EXIT, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
-import { asCitizen } from '../settings/priests.js'
-import { WRITES, type Write } from './decree.js'
-import { readKey, readSettings, recencyOf } from './inquire.js'
+import { type Call, type Command, command } from '../define-command.ts'
+import { flag, type Settings } from '../input/settings.ts'
+import { keyArgument } from '../input/value-parsers.ts'
+import { EXIT, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.ts'
+import { asCitizen } from '../settings/priests.ts'
+import { WRITES, type Write } from './decree.ts'
+import { readKey, readSettings, recencyOf } from './inquire.ts'
 
 // Reads and writes for scripts. Unless stdout is a terminal, only the value is printed. The exit code distinguishes a
 // missing key, a failed condition, and a parliament that did not answer.

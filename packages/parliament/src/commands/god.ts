@@ -2,15 +2,15 @@ import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
 import { type TlsOptions, withTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { type HealthReport, ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, list, orNull, type Settings, type Values, value } from '../input/settings.js'
-import { type HostPort, hostPort, hostPortText, names } from '../input/value-parsers.js'
-import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
-import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom } from '../reloading/certificates.js'
-import { readSecrets } from '../reloading/secrets.js'
-import { chamberSite } from '../settings/chamber-site.js'
-import { chamberToken, godEnvironment } from '../settings/god.js'
+import { command } from '../define-command.ts'
+import { flag, list, orNull, type Settings, type Values, value } from '../input/settings.ts'
+import { type HostPort, hostPort, hostPortText, names } from '../input/value-parsers.ts'
+import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.ts'
+import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { readSecrets } from '../reloading/secrets.ts'
+import { chamberSite } from '../settings/chamber-site.ts'
+import { chamberToken, godEnvironment } from '../settings/god.ts'
 import {
   acceptSecrets,
   countdown,
@@ -19,10 +19,10 @@ import {
   refuseExposure,
   roundTrip,
   secretFile,
-} from '../settings/shared-flags.js'
-import { tlsSettings } from '../settings/tls.js'
-import { onSignals } from '../signals.js'
-import { greet } from './greeting.js'
+} from '../settings/shared-flags.ts'
+import { tlsSettings } from '../settings/tls.ts'
+import { onSignals } from '../signals.ts'
+import { greet } from './greeting.ts'
 
 const settings = {
   listen: value<HostPort>('HOST:PORT to listen on', hostPort, {
@@ -95,8 +95,8 @@ const CHECK_MS = 5_000
 /** Imports the health check lazily, since only `--greet` needs it. */
 async function checkHealth(urls: readonly string[], secretFile: string | null, tls: TlsOptions): Promise<HealthReport> {
   const [{ examine }, { accessWith }] = await Promise.all([
-    import('../survey/examine.js'),
-    import('../survey/ask-all-priests.js'),
+    import('../survey/examine.ts'),
+    import('../survey/ask-all-priests.ts'),
   ])
   const addresses = { urls, names: new Map(), guessed: false, folder: null, parliament: null }
   return await examine(addresses, accessWith(secretFile, tls), countdown(CHECK_MS))

@@ -1,9 +1,9 @@
 import type { Got, Level } from '@paxon/citizen'
-import { type Call, command } from '../define-command.js'
-import { flag, type Settings, type Values, value } from '../input/settings.js'
-import { bytesOrStdin, keyArgument, level, wholeNumber } from '../input/value-parsers.js'
-import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { type Call, command } from '../define-command.ts'
+import { flag, type Settings, type Values, value } from '../input/settings.ts'
+import { bytesOrStdin, keyArgument, level, wholeNumber } from '../input/value-parsers.ts'
+import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 export const readSettings = {
   ...citizenSettings,

@@ -1,8 +1,8 @@
 import type { Citizen, PriestStatus } from '@paxon/citizen'
-import { type Command, command } from '../define-command.js'
-import { advice } from '../output/advice.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings, savingDeadlineOf, savingSettings } from '../settings/priests.js'
+import { type Command, command } from '../define-command.ts'
+import { advice } from '../output/advice.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings, savingDeadlineOf, savingSettings } from '../settings/priests.ts'
 
 const pause = command({
   usage: 'pause',

@@ -1,13 +1,13 @@
 import { type Citizen, type Entry, HELD_VIEW, LIFETIMES } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { keyArgument, utf8Argument, wholeNumber } from '../input/value-parsers.js'
-import { advice } from '../output/advice.js'
-import { EXIT, printLines } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { prefixAnyway } from '../settings/shared-flags.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { keyArgument, utf8Argument, wholeNumber } from '../input/value-parsers.ts'
+import { advice } from '../output/advice.ts'
+import { EXIT, printLines } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
+import { prefixAnyway } from '../settings/shared-flags.ts'
 
 const settings = {
   ...citizenSettings,

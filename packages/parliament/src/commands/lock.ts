@@ -3,15 +3,15 @@ import { type Citizen, type HeldLock, leaseAgeMs } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { systemClock } from '@paxon/messenger'
 import { isOutage, ParliamentError } from '@paxon/wire'
-import { type Call, command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { duration, durationOrNone, utf8Argument, wholeNumber } from '../input/value-parsers.js'
-import { advice } from '../output/advice.js'
-import { EXIT, print, printFailure, warn } from '../output/print-and-exit-codes.js'
-import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { networkDefault } from '../settings/shared-flags.js'
-import { dieOfSignal, onSignals } from '../signals.js'
+import { type Call, command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { duration, durationOrNone, utf8Argument, wholeNumber } from '../input/value-parsers.ts'
+import { advice } from '../output/advice.ts'
+import { EXIT, print, printFailure, warn } from '../output/print-and-exit-codes.ts'
+import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
+import { networkDefault } from '../settings/shared-flags.ts'
+import { dieOfSignal, onSignals } from '../signals.ts'
 
 const settings = {
   ...citizenSettings,
@@ -55,7 +55,7 @@ Inside the job, this write fails with exit code 1 if the lock has been lost:
   parliament put report/state done --fenced`,
   run: async (call) => {
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')
-    if (call.values.show) return await (await import('./show-lock.js')).showLock(name, call)
+    if (call.values.show) return await (await import('./show-lock.ts')).showLock(name, call)
     if (call.program.length === 0)
       throw new ParliamentError('USAGE', 'a command is missing: write it after --, as in lock NAME -- node job.js')
     if (call.values.shared && call.values.permits !== 1)

@@ -1,14 +1,14 @@
 import type { ListedLock, LockWaiter } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { type ClientIdentity, keeperLabel, LEASES_NAMED_MAX, ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { utf8Argument, wholeNumber } from '../input/value-parsers.js'
-import { advice } from '../output/advice.js'
-import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { prefixAnyway } from '../settings/shared-flags.js'
-import { nameClients } from './ask-for-clients.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { utf8Argument, wholeNumber } from '../input/value-parsers.ts'
+import { advice } from '../output/advice.ts'
+import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
+import { prefixAnyway } from '../settings/shared-flags.ts'
+import { nameClients } from './ask-for-clients.ts'
 
 export const locks = command({
   usage: 'locks [prefix]',

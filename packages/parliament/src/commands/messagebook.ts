@@ -1,8 +1,8 @@
 import { bookFirst, bookJson, bookProse, openBook } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
-import { command } from '../define-command.js'
-import { EXIT, printLines } from '../output/print-and-exit-codes.js'
-import { archiveFormat } from '../settings/shared-flags.js'
+import { command } from '../define-command.ts'
+import { EXIT, printLines } from '../output/print-and-exit-codes.ts'
+import { archiveFormat } from '../settings/shared-flags.ts'
 
 export const messagebook = command({
   usage: 'messagebook <folder>',

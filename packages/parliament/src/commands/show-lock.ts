@@ -1,10 +1,10 @@
 import type { Citizen, LockHolder, LockStatus, LockWaiter } from '@paxon/citizen'
 import { WAITING_SHOWN_MAX } from '@paxon/law'
 import { type ClientIdentity, keeperLabel, ParliamentError } from '@paxon/wire'
-import type { Call } from '../define-command.js'
-import { EXIT, print, shown } from '../output/print-and-exit-codes.js'
-import { asCitizen, type citizenSettings } from '../settings/priests.js'
-import { nameClients } from './ask-for-clients.js'
+import type { Call } from '../define-command.ts'
+import { EXIT, print, shown } from '../output/print-and-exit-codes.ts'
+import { asCitizen, type citizenSettings } from '../settings/priests.ts'
+import { nameClients } from './ask-for-clients.ts'
 
 /**
  * A holder or waiter with its client: null if unknown, and omitted if the caller's rights do not allow listing clients.

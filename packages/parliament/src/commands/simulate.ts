@@ -9,11 +9,11 @@ import {
   simulateMany,
   Tally,
 } from '@paxon/simulator'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { wholeNumber } from '../input/value-parsers.js'
-import { print } from '../output/print-and-exit-codes.js'
-import { helperFlags } from '../signals.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { wholeNumber } from '../input/value-parsers.ts'
+import { print } from '../output/print-and-exit-codes.ts'
+import { helperFlags } from '../signals.ts'
 
 const settings = {
   seed: value('the seed, or the first of several', wholeNumber(0, Number.MAX_SAFE_INTEGER), {

@@ -1,19 +1,19 @@
 import type { Name } from '@paxon/synod'
 import { holdTexts, ParliamentError, secretTexts, standingOf } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { duration, name } from '../input/value-parsers.js'
-import { EXIT, print, printText, takesEscapeCodes, wantsColours } from '../output/print-and-exit-codes.js'
-import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
-import { followSecret } from '../reloading/client-secret.js'
-import { timesOf } from '../scaled-timeouts.js'
-import { charter, founderNames } from '../settings/charter.js'
-import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
-import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
-import { tlsCa } from '../settings/tls.js'
-import { parliamentUrl } from '../settings/url.js'
-import { accessWith, askStatus, type StatusLine, surveyPriests } from '../survey/ask-all-priests.js'
-import { lawTexts } from '../survey/law-lines.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { duration, name } from '../input/value-parsers.ts'
+import { EXIT, print, printText, takesEscapeCodes, wantsColours } from '../output/print-and-exit-codes.ts'
+import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.ts'
+import { followSecret } from '../reloading/client-secret.ts'
+import { timesOf } from '../scaled-timeouts.ts'
+import { charter, founderNames } from '../settings/charter.ts'
+import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.ts'
+import { countdown, roundTrip, secretFile } from '../settings/shared-flags.ts'
+import { tlsCa } from '../settings/tls.ts'
+import { parliamentUrl } from '../settings/url.ts'
+import { accessWith, askStatus, type StatusLine, surveyPriests } from '../survey/ask-all-priests.ts'
+import { lawTexts } from '../survey/law-lines.ts'
 import {
   changeText,
   disputeText,
@@ -24,7 +24,7 @@ import {
   releaseText,
   rightsText,
   statusTable,
-} from '../survey/status-table.js'
+} from '../survey/status-table.ts'
 
 const WATCH_MS = 1_000
 /**
@@ -75,7 +75,7 @@ export const status = command({
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
     const redraws = !json && takesEscapeCodes(process.stdout) && values.watch
     // Wrap notes only on a terminal, so that grep finds each on one line.
-    const terminal = !json && process.stdout.isTTY ? await import('../output/wrap.js') : null
+    const terminal = !json && process.stdout.isTTY ? await import('../output/wrap.ts') : null
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
       const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)

@@ -1,12 +1,12 @@
 import { ISLAND_NAMES } from '@paxon/god'
 import { jsonLine } from '@paxon/law'
 import { type DemoEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
-import { command } from '../define-command.js'
-import { flag, type Settings, value } from '../input/settings.js'
-import { probability, wholeNumber } from '../input/value-parsers.js'
-import { colouredNames } from '../output/colours.js'
-import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
-import { shortStory, spacedStory } from '../output/story-lines.js'
+import { command } from '../define-command.ts'
+import { flag, type Settings, value } from '../input/settings.ts'
+import { probability, wholeNumber } from '../input/value-parsers.ts'
+import { colouredNames } from '../output/colours.ts'
+import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.ts'
+import { shortStory, spacedStory } from '../output/story-lines.ts'
 
 const BALLOTS_MAX = 1_000
 

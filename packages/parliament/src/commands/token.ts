@@ -1,10 +1,10 @@
 import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { secretFrom } from '../input/secret-file.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { parliamentUrl } from '../settings/url.js'
-import { secretFor, secretSettings } from './url.js'
+import { command } from '../define-command.ts'
+import { secretFrom } from '../input/secret-file.ts'
+import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { parliamentUrl } from '../settings/url.ts'
+import { secretFor, secretSettings } from './url.ts'
 
 export const token = command({
   usage: 'token',

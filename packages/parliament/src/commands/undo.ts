@@ -1,13 +1,13 @@
 import { burstBeside, type Citizen, planUndo, type Span, type UndoPlan, type Watched } from '@paxon/citizen'
 import { cleanText, counted, fileText, ParliamentError, quoted } from '@paxon/wire'
-import { command } from '../define-command.js'
-import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
-import { flag, type Settings, type Values, value } from '../input/settings.js'
-import { fileBytes, keyArgument, path, wholeNumber } from '../input/value-parsers.js'
-import { advice } from '../output/advice.js'
-import { printNote } from '../output/print-and-exit-codes.js'
-import { withProgress } from '../output/progress.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { command } from '../define-command.ts'
+import { carryOut, isConflict, printPlan } from '../importing/carry-out.ts'
+import { flag, type Settings, type Values, value } from '../input/settings.ts'
+import { fileBytes, keyArgument, path, wholeNumber } from '../input/value-parsers.ts'
+import { advice } from '../output/advice.ts'
+import { printNote } from '../output/print-and-exit-codes.ts'
+import { withProgress } from '../output/progress.ts'
+import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 /**
  * The size limit of `--decrees-file`. It is enough to list the decrees of the largest import, even if none of them are

@@ -1,7 +1,7 @@
 import type { PriestAnswer } from '@paxon/god'
 import { ParliamentError } from '@paxon/wire'
-import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
-import { introductionIn, Survey } from '../survey/survey.js'
+import { noPriestFound, type PriestAddresses } from '../settings/priests.ts'
+import { introductionIn, Survey } from '../survey/survey.ts'
 
 /** The minimum pause between two searches for priests, since each search costs every priest a handshake. */
 const SEARCH_PAUSE_MS = 5_000

@@ -1,7 +1,7 @@
 import { type Connection, closeReason, type Network } from '@paxon/messenger'
 import { BadFrame, CLOSE, decodeReplies, PEER_FRAME_BYTES_MAX } from '@paxon/wire'
 import type { WebSocket } from 'ws'
-import type { KnownPriests } from './known-priests.js'
+import type { KnownPriests } from './known-priests.ts'
 
 /**
  * If more bytes than this are buffered in either direction, both connections are closed. One page of keys can be 25

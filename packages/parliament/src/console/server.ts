@@ -6,8 +6,8 @@ import { chamberPages } from '@paxon/god'
 import { type HttpAnswer, isLoopback } from '@paxon/messenger'
 import { CITIZEN_FRAME_BYTES_MAX, ParliamentError } from '@paxon/wire'
 import { WebSocketServer } from 'ws'
-import { hostPortText, isWildcard } from '../input/value-parsers.js'
-import { type RelayOptions, relay } from './relay.js'
+import { hostPortText, isWildcard } from '../input/value-parsers.ts'
+import { type RelayOptions, relay } from './relay.ts'
 
 /** The maximum number of relayed WebSockets. A browser tab needs one per priest, and up to three more. */
 const RELAYS_MAX = 256

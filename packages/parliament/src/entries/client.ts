@@ -2,4 +2,4 @@
 
 export { Refused } from '@paxon/law'
 export type { Secret, TlsTrust } from '@paxon/messenger'
-export * from '../library-client.js'
+export * from '../library-client.ts'

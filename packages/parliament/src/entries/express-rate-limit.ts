@@ -5,7 +5,7 @@ import type { Citizen, ParliamentError, TransactStep, Tx } from '@paxon/citizen'
 import { KEY_BYTES_MAX, KEY_TTL_MS_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { checkMs } from '@paxon/wire'
-import { checkAdapter } from '../adapter-checks.js'
+import { checkAdapter } from '../adapter-checks.ts'
 
 interface Counter {
   readonly value: number

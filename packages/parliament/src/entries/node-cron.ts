@@ -1,7 +1,7 @@
 /** The entry point `paxon/node-cron`. */
 
 import type { Citizen } from '@paxon/citizen'
-import { checkAdapter } from '../adapter-checks.js'
+import { checkAdapter } from '../adapter-checks.ts'
 
 /** A tick stays claimed for at least this long, so that an instance whose clock is behind does not run it again. */
 const TAKEN_MS_MIN = 3_600_000

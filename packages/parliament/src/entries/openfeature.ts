@@ -2,7 +2,7 @@
 
 import type { CallOptions, Citizen, Mirror, ParliamentError } from '@paxon/citizen'
 import { mayHeal } from '@paxon/wire'
-import { checkAdapter } from '../adapter-checks.js'
+import { checkAdapter } from '../adapter-checks.ts'
 
 type Handler = (details?: unknown) => unknown
 

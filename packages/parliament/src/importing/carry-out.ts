@@ -12,10 +12,10 @@ import {
 } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { counted, ParliamentError, quoted } from '@paxon/wire'
-import { advice } from '../output/advice.js'
-import { EXIT, print, printFailure, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
-import { noteUnknown, notingUntil, spanText, undoLine } from '../output/undo-line.js'
-import { lackOfRoom } from './room.js'
+import { advice } from '../output/advice.ts'
+import { EXIT, print, printFailure, printLines, printNote, progressLine } from '../output/print-and-exit-codes.ts'
+import { noteUnknown, notingUntil, spanText, undoLine } from '../output/undo-line.ts'
+import { lackOfRoom } from './room.ts'
 
 // Executes and prints the plans (lists of key changes) of `import --sync` and `undo`.
 

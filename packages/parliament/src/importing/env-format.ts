@@ -1,7 +1,7 @@
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { quoted } from '@paxon/wire'
-import { after, closingAfter } from '../input/json-input.js'
-import type { ImportEntries } from './entries.js'
+import { after, closingAfter } from '../input/json-input.ts'
+import type { ImportEntries } from './entries.ts'
 
 // Parses .env files. The usual libraries silently skip broken lines, keep the last of duplicate keys, and report no
 // positions, so part of a file could be lost unnoticed.

@@ -1,5 +1,5 @@
 import { placeIn } from '@paxon/wire'
-import { after, closingAfter } from '../input/json-input.js'
+import { after, closingAfter } from '../input/json-input.ts'
 
 /** A string, a comma, or the beginning of a comment. A `#` or a Markdown fence counts only at the start of a line. */
 const OPENING = /[",]|\/[/*]|(?<![^\r\n])[ \t]*(?:#|```|~~~)/g

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { quoted } from '@paxon/wire'
-import { refuseWindowsPath } from '../input/json-input.js'
-import type { ImportEntries } from './entries.js'
-import { type Field, type FlatObject, JsonObjects } from './json-objects.js'
+import { refuseWindowsPath } from '../input/json-input.ts'
+import type { ImportEntries } from './entries.ts'
+import { type Field, type FlatObject, JsonObjects } from './json-objects.ts'
 
 // Converts the objects of the JSON-based import formats into keys and values.
 

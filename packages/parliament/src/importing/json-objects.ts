@@ -1,6 +1,6 @@
 import { quoted } from '@paxon/wire'
-import { after, JSON_DEPTH_MAX, JsonReader } from '../input/json-input.js'
-import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes, tooManyKeys } from './entries.js'
+import { after, JSON_DEPTH_MAX, JsonReader } from '../input/json-input.ts'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes, tooManyKeys } from './entries.ts'
 
 export interface Field {
   readonly name: string

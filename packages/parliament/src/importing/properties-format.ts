@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { fileText, placeIn, quoted, shellWord } from '@paxon/wire'
-import { after } from '../input/json-input.js'
-import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
-import type { ImportEntries } from './entries.js'
+import { after } from '../input/json-input.ts'
+import { checkChoice, type Document, documentsText, namesProfile } from './documents.ts'
+import type { ImportEntries } from './entries.ts'
 
 // Parses the format of `java.util.Properties.load`. The libraries properties-file and dot-properties are not used,
 // since they treat some continuation lines differently.

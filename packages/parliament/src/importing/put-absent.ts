@@ -1,7 +1,7 @@
 import { BODY_BYTES_MAX, Citizen, type PutAll, type PutAllOptions } from '@paxon/citizen'
 import { attachedTransaction } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
-import { SHORT_CHARS } from './entries.js'
+import { SHORT_CHARS } from './entries.ts'
 
 /**
  * Writes the keys that do not exist yet. The check and the write are one decree, so no concurrent write is overwritten.

@@ -1,11 +1,11 @@
 import { createReadStream, statSync } from 'node:fs'
 import { counted, fileText, ParliamentError, quoted } from '@paxon/wire'
-import { statOf } from '../stat-of.js'
-import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
-import { readEnv } from './env-format.js'
-import { strictJson } from './json-comments.js'
-import { readJson } from './json-formats.js'
-import { propertiesText, readProperties } from './properties-format.js'
+import { statOf } from '../stat-of.ts'
+import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.ts'
+import { readEnv } from './env-format.ts'
+import { strictJson } from './json-comments.ts'
+import { readJson } from './json-formats.ts'
+import { propertiesText, readProperties } from './properties-format.ts'
 
 export const FORMATS = ['list', 'object', 'yaml', 'env', 'properties', 'consul', 'etcd'] as const
 export type Format = (typeof FORMATS)[number]
@@ -66,7 +66,7 @@ export const isPipe = (file: string | null): boolean =>
 async function yamlEntriesIn(bytes: Uint8Array, reading: Reading): Promise<ReadonlyMap<string, string>> {
   const entries = new ImportEntries(fileText(bytes), reading.prefix, reading.stripPrefix)
   if (entries.text.trim() === '') throw new RangeError('is empty: if it may have no keys, write {}')
-  const { readYaml } = await import('./yaml-format.js')
+  const { readYaml } = await import('./yaml-format.ts')
   readYaml(entries, reading.separator ?? '/', reading.documents ?? null, reading.onNote)
   return withNotes(entries, reading)
 }

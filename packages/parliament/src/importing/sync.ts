@@ -1,7 +1,7 @@
 import { type Citizen, commonPrefix, LEFT_OUT, type Plan, planSync, progressKind } from '@paxon/citizen'
 import { counted, ParliamentError, quoted } from '@paxon/wire'
-import { printNote } from '../output/print-and-exit-codes.js'
-import { carryOut, printPlan } from './carry-out.js'
+import { printNote } from '../output/print-and-exit-codes.ts'
+import { carryOut, printPlan } from './carry-out.ts'
 
 export interface Sync {
   readonly prefix: string

@@ -1,8 +1,8 @@
 import { quoted } from '@paxon/wire'
 import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, visit } from 'yaml'
-import { JSON_DEPTH_MAX } from '../input/json-input.js'
-import { checkChoice, type Document, namesProfile } from './documents.js'
-import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.js'
+import { JSON_DEPTH_MAX } from '../input/json-input.ts'
+import { checkChoice, type Document, namesProfile } from './documents.ts'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.ts'
 
 /** The parser keeps a tree of the whole text, which can take several hundred times its size. */
 export const YAML_BYTES_MAX = 1024 * 1024

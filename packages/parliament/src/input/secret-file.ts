@@ -1,6 +1,6 @@
 import { secretWeakness } from '@paxon/messenger'
 import { fileText, ParliamentError, type ParliamentUrl } from '@paxon/wire'
-import { fileBytes, shownPath } from './value-parsers.js'
+import { fileBytes, shownPath } from './value-parsers.ts'
 
 /** The maximum size of a secret. A larger file is assumed to be the wrong file. */
 export const SECRET_BYTES_MAX = 4_096

@@ -15,8 +15,8 @@ import {
   quoted,
   ROUND_TRIP_MS_MAX,
 } from '@paxon/wire'
-import { statOf } from '../stat-of.js'
-import type { Reader } from './settings.js'
+import { statOf } from '../stat-of.ts'
+import type { Reader } from './settings.ts'
 
 // Parsers for setting values. Each takes the user's raw text, and throws a RangeError that says what to write instead.
 // Surrounding white space and quotes are ignored, since env files may keep them.

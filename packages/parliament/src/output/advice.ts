@@ -1,5 +1,5 @@
 import { commandLine, type ShellFlags, shellWord } from '@paxon/wire'
-import { runningCommand } from '../running-command.js'
+import { runningCommand } from '../running-command.ts'
 
 /**
  * Builds a command line for the user to paste, with the flags that address the same parliament as the running command.

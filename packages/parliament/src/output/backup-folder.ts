@@ -2,7 +2,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { asErrno, keepOutOfGit, syncNames } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { writeBackupFile } from './backup-target.js'
+import { writeBackupFile } from './backup-target.ts'
 
 /** Matches a backup's name after the parliament id: the time, plus `.unfinished` if the writing command was killed. */
 const TIME = /^\d{8}T\d{6}\.\d{3}Z\.backup(\.[0-9a-f]{8}\.unfinished)?$/

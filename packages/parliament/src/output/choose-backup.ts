@@ -3,8 +3,8 @@ import { basename, join } from 'node:path'
 import { BackupSource } from '@paxon/god'
 import { asErrno } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { readBackupName } from './backup-folder.js'
-import { warn } from './print-and-exit-codes.js'
+import { readBackupName } from './backup-folder.ts'
+import { warn } from './print-and-exit-codes.ts'
 
 const usage = (why: string) => new ParliamentError('USAGE', `${why}: name the file to restore`)
 

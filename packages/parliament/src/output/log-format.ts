@@ -1,7 +1,7 @@
 import { withoutControls } from '@paxon/law'
 import { ISLAND_NAMES, isName } from '@paxon/synod'
 import type { PrettyOptions } from 'pino-pretty'
-import { colouredNames } from './colours.js'
+import { colouredNames } from './colours.ts'
 
 /** Whether a line is worth parsing. A law may print much plain text, and each failed parse costs an exception. */
 export const mayBeObject = (line: string): boolean => line.trimEnd().endsWith('}')

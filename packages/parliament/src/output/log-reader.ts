@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { escapeLineEnds, jsonLine } from '@paxon/law'
-import { mayBeObject } from './log-format.js'
-import { rolledPaths } from './log-writer.js'
+import { mayBeObject } from './log-format.ts'
+import { rolledPaths } from './log-writer.ts'
 
 // Reads priests' logs for `parliament logs` and `up`, across rotated files.
 

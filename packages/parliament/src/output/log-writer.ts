@@ -1,6 +1,6 @@
 import { closeSync, constants, mkdirSync, openSync, renameSync, statSync, write, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { statOf } from '../stat-of.js'
+import { statOf } from '../stat-of.ts'
 
 // Writes a priest's log to a pipe or a file, and rotates the file when it is full. rotating-file-stream is not used:
 // it loses its last lines when the process exits, and stops for good after one failed write, as on a full disk.

@@ -1,13 +1,13 @@
 import { withoutControls } from '@paxon/law'
 import { type DestinationStream, type Logger, pino } from 'pino'
-import { value } from '../input/settings.js'
-import { oneOf } from '../input/value-parsers.js'
-import { statOf } from '../stat-of.js'
-import { isDetail, mayBeObject, prettyOptions } from './log-format.js'
-import { LogWriter, type Outlet, plainOutlet, RollingFile } from './log-writer.js'
-import { openOwnPipe } from './own-pipe.js'
-import { unblock, wantsColours } from './print-and-exit-codes.js'
-import { QuietStart } from './quiet-start.js'
+import { value } from '../input/settings.ts'
+import { oneOf } from '../input/value-parsers.ts'
+import { statOf } from '../stat-of.ts'
+import { isDetail, mayBeObject, prettyOptions } from './log-format.ts'
+import { LogWriter, type Outlet, plainOutlet, RollingFile } from './log-writer.ts'
+import { openOwnPipe } from './own-pipe.ts'
+import { unblock, wantsColours } from './print-and-exit-codes.ts'
+import { QuietStart } from './quiet-start.ts'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LEVELS)[number]

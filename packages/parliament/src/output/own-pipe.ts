@@ -1,6 +1,6 @@
 import { constants, openSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { statOf } from '../stat-of.js'
+import { statOf } from '../stat-of.ts'
 
 // Processes that inherit a pipe share its O_NONBLOCK flag. Any of them may clear it, as Node does when it spawns a
 // program or exits, and then writes to a full pipe block. Reopening the pipe gives a private flag.

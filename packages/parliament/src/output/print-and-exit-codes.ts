@@ -1,12 +1,12 @@
 import { fsyncSync, writeSync } from 'node:fs'
 import { jsonLine, ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { badRequest, type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
-import { runningCommand } from '../running-command.js'
-import { statOf } from '../stat-of.js'
-import { forCommandLine } from './advice.js'
-import { mayLackMajority } from './attendance.js'
-import { WAITING_MAX } from './log-writer.js'
-import { ownPipeStream } from './own-pipe.js'
+import { runningCommand } from '../running-command.ts'
+import { statOf } from '../stat-of.ts'
+import { forCommandLine } from './advice.ts'
+import { mayLackMajority } from './attendance.ts'
+import { WAITING_MAX } from './log-writer.ts'
+import { ownPipeStream } from './own-pipe.ts'
 
 // What commands print, and the exit code of the process.
 

@@ -1,4 +1,4 @@
-import { printNote, progressLine, takesEscapeCodes } from './print-and-exit-codes.js'
+import { printNote, progressLine, takesEscapeCodes } from './print-and-exit-codes.ts'
 
 /** The interval between progress lines when stderr is not a terminal. */
 const LINE_EVERY_MS = 10_000

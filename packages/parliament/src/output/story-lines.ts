@@ -1,6 +1,6 @@
 import { type DemoEvent, type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
 import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name } from '@paxon/synod'
-import { coloured, colouredNames } from './colours.js'
+import { coloured, colouredNames } from './colours.ts'
 
 /**
  * Summarizes a `parliament synod` run in a few lines per ballot. Messages are left out, except for a LastVote (Paxos's

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { type NotingOptions, OWN_WRITES, OwnWrites, type Span, type Watched } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { posixWord, shellWord } from '@paxon/wire'
-import { advice } from './advice.js'
-import { printNote } from './print-and-exit-codes.js'
+import { advice } from './advice.ts'
+import { printNote } from './print-and-exit-codes.ts'
 
 // Builds the `parliament undo` command line that is suggested after a command changes many keys.
 

@@ -9,8 +9,8 @@ import {
 } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { definedOf, ParliamentError, type ParliamentUrl } from '@paxon/wire'
-import { forCommandLine } from '../output/advice.js'
-import { type Files, Reread } from './reread.js'
+import { forCommandLine } from '../output/advice.ts'
+import { type Files, Reread } from './reread.ts'
 
 /** The values of the flags that concern TLS. */
 interface TlsValues extends Readonly<Record<'tls-cert' | 'tls-key' | 'tls-ca', string | null>> {

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
-import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.js'
-import { warningsOnStderr } from './certificates.js'
-import { Reread } from './reread.js'
+import { SECRET_BYTES_MAX, secretIn } from '../input/secret-file.ts'
+import { warningsOnStderr } from './certificates.ts'
+import { Reread } from './reread.ts'
 
 /**
  * Rereads a command's secret file while it runs, so that `lock` and `watch` survive a secret rotation.

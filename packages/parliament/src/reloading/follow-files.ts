@@ -1,7 +1,7 @@
 import type { Log, Priest } from '@paxon/priest'
-import type { TlsFiles } from './certificates.js'
-import type { Reread } from './reread.js'
-import type { SecretFiles } from './secrets.js'
+import type { TlsFiles } from './certificates.ts'
+import type { Reread } from './reread.ts'
+import type { SecretFiles } from './secrets.ts'
 
 /** Gives a priest its secrets and certificates whenever their files change, until it has ended. */
 export function followFiles(priest: Priest, log: Log, secrets: Reread<SecretFiles> | null, tlsFiles: TlsFiles): void {

@@ -8,11 +8,11 @@ import {
   type TlsCertificates,
 } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { charterFiles } from '../charter/charter.js'
-import { bareHostFrom, hostOrRefuse } from '../charter/hosts.js'
-import type { Authority } from '../charter/x509.js'
-import { refuseUnaccepted, type TlsFiles } from './certificates.js'
-import { type Files, Reread } from './reread.js'
+import { charterFiles } from '../charter/charter.ts'
+import { bareHostFrom, hostOrRefuse } from '../charter/hosts.ts'
+import type { Authority } from '../charter/x509.ts'
+import { refuseUnaccepted, type TlsFiles } from './certificates.ts'
+import { type Files, Reread } from './reread.ts'
 
 export const CERTIFICATE_MS = 90 * 86_400_000
 
@@ -41,7 +41,7 @@ const LOOPBACK = ['localhost', '127.0.0.1', '::1']
  */
 export async function ownCertificate(options: OwnCertificateOptions): Promise<TlsFiles> {
   const { allowPlain, lifetimeMs = CERTIFICATE_MS, clock = systemClock } = options
-  const { newCertificate } = await import('../charter/x509.js')
+  const { newCertificate } = await import('../charter/x509.ts')
   const paths = charterFiles(options.charter)
   const names = [options.tlsNames ?? []].flat().map((name) => hostOrRefuse(String(name), bareHostFrom))
   const hosts = [...new Set([...options.hosts, ...names, ...LOOPBACK])]

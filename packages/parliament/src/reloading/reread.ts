@@ -4,7 +4,7 @@ import { isDeepStrictEqual, promisify } from 'node:util'
 import { type Clock, systemClock } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { fileText, ParliamentError } from '@paxon/wire'
-import { shownPath } from '../input/value-parsers.js'
+import { shownPath } from '../input/value-parsers.ts'
 
 /** The polling interval. A file watcher would miss changes, since Kubernetes swaps a symlink to the files' folder. */
 export const REREAD_MS = 2_000

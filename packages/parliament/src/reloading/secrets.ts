@@ -1,10 +1,10 @@
 import { dirname, resolve } from 'node:path'
 import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { CONFIG_BYTES_MAX, charterFiles, foundersIn } from '../charter/charter.js'
-import { inputJson } from '../input/json-input.js'
-import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../input/secret-file.js'
-import { type Files, Reread } from './reread.js'
+import { CONFIG_BYTES_MAX, charterFiles, foundersIn } from '../charter/charter.ts'
+import { inputJson } from '../input/json-input.ts'
+import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../input/secret-file.ts'
+import { type Files, Reread } from './reread.ts'
 
 // Loads a server's secrets: its main one, other accepted ones, and those in the rights file.
 

@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { systemClock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { type Deadline, deadlineOf } from './deadline.js'
-import { furtherStdio } from './descriptors.js'
-import { Guard, machineMs } from './guard.js'
-import { inputFile } from './input-file.js'
-import { processTable } from './process-table.js'
-import { ProcessTree } from './process-tree.js'
+import { type Deadline, deadlineOf } from './deadline.ts'
+import { furtherStdio } from './descriptors.ts'
+import { Guard, machineMs } from './guard.ts'
+import { inputFile } from './input-file.ts'
+import { processTable } from './process-table.ts'
+import { ProcessTree } from './process-tree.ts'
 
 export interface RunnerOptions {
   /** The time between SIGTERM and SIGKILL when a command is stopped. */

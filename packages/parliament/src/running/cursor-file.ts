@@ -1,7 +1,7 @@
 import { existsSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { decodeUtf8 } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
-import { fileBytes, shownPath } from '../input/value-parsers.js'
+import { fileBytes, shownPath } from '../input/value-parsers.ts'
 
 const CURSOR_FILE_BYTES = 1024
 

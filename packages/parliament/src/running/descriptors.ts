@@ -1,5 +1,5 @@
 import { type BigIntStats, lstatSync, readdirSync } from 'node:fs'
-import { statOf } from '../stat-of.js'
+import { statOf } from '../stat-of.ts'
 
 // The file descriptors above 2 that this process inherited, as with `4>&1`. Node marks them close-on-exec like its own,
 // so they must be identified and passed to children explicitly.

@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { machineMs, type Order } from './guard.js'
-import { youngerSiblingsWith } from './process-table.js'
-import { ProcessTree } from './process-tree.js'
+import { machineMs, type Order } from './guard.ts'
+import { youngerSiblingsWith } from './process-table.ts'
+import { ProcessTree } from './process-tree.ts'
 
 // The watchdog process that `Guard` starts. It stops the command of `lock` or `watch` if its own parent dies or misses
 // a deadline. Only the parent can write to our stdin, so EOF means that the parent has died.

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import type { Deadline } from './deadline.js'
+import type { Deadline } from './deadline.ts'
 
 /** The guard's instructions, valid until the next order. Each is a line of JSON on its stdin. */
 export interface Order {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ProcessRow, processTable } from './process-table.js'
+import { type ProcessRow, processTable } from './process-table.ts'
 
 const PAUSE_MS_MIN = 20
 /** The pause between two scans of the process table, as a multiple of a scan's duration. */

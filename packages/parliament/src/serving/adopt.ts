@@ -15,9 +15,9 @@ import {
 } from '@paxon/ledger'
 import { isLoopback } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Founder } from '../charter/hosts.js'
-import { statusIn } from '../survey/ask-all-priests.js'
-import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.js'
+import type { Founder } from '../charter/hosts.ts'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.ts'
 
 // Replaces a priest's data folder with one that `restore` or `refound` wrote.
 //

@@ -1,8 +1,8 @@
 import type { PriestAnswer } from '@paxon/god'
 import { NodeDisk, parliamentIn, predecessorsIn, readLedger } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { statusIn } from '../survey/ask-all-priests.js'
-import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import { lastDecreeIn, RESTORED_FROM } from './folder-checks.ts'
 
 /**
  * Stops a priest from starting with the ledger of a parliament that has been replaced, as on a machine that was offline

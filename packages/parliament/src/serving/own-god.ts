@@ -2,7 +2,7 @@ import { chamberPages, God } from '@paxon/god'
 import { withTls } from '@paxon/messenger'
 import type { Log, OwnGod } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
-import { chamberSite } from '../settings/chamber-site.js'
+import { chamberSite } from '../settings/chamber-site.ts'
 
 interface OwnGodOptions {
   readonly founders: readonly Name[]

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { hideCredentials, ParliamentError, quoted } from '@paxon/wire'
-import { type Founder, founderAt, type Host, hostFrom, hostText } from '../charter/hosts.js'
+import { type Founder, founderAt, type Host, hostFrom, hostText } from '../charter/hosts.ts'
 
 /** A machine's host name and IP addresses. */
 export interface Machine {

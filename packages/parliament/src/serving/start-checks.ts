@@ -3,12 +3,12 @@ import { type Access, askPatiently, findOriginal, hasPriestOrCopy, type PriestAn
 import { NodeDisk, parliamentIn } from '@paxon/ledger'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError, ROUND_TRIP_MS, says, stretch } from '@paxon/wire'
-import type { Founder } from '../charter/hosts.js'
-import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
-import { countdown } from '../settings/shared-flags.js'
-import { statusIn } from '../survey/ask-all-priests.js'
-import { isEmpty } from './folder-checks.js'
-import { refuseOtherParliament } from './other-parliament.js'
+import type { Founder } from '../charter/hosts.ts'
+import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.ts'
+import { countdown } from '../settings/shared-flags.ts'
+import { statusIn } from '../survey/ask-all-priests.ts'
+import { isEmpty } from './folder-checks.ts'
+import { refuseOtherParliament } from './other-parliament.ts'
 
 // The checks that `serve` runs before it writes anything. A priest that starts with an empty folder replaces the member
 // of the same name, or joins a founding. So a wrong folder, host or charter would do harm.

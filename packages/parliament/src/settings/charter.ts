@@ -1,9 +1,9 @@
 import { relative } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { flag, orNull, type Resolved, type Setting, type Settings, value } from '../input/settings.js'
-import { keyTtl, secretPath } from '../input/value-parsers.js'
-import { mayMix } from './shared-flags.js'
+import { flag, orNull, type Resolved, type Setting, type Settings, value } from '../input/settings.ts'
+import { keyTtl, secretPath } from '../input/value-parsers.ts'
+import { mayMix } from './shared-flags.ts'
 
 /** The basic `--charter`, without checks, as for `init`, where the charter does not exist yet. */
 export const charterPath = value<string | null>('the folder that "parliament init" has written', secretPath, {
@@ -18,7 +18,7 @@ export const charterDir: Setting<string | null> = {
   check: async (dir, resolved) => (mayMix(resolved) ? (await mixing()).besideCharter(dir, resolved, false) : []),
 }
 
-const mixing = () => import('./mixing.js')
+const mixing = () => import('./mixing.ts')
 
 /** Whether the flag `--dir` overrides a charter that came from a variable or a config file. */
 const givesWay = ({ origins }: Resolved<Settings>) => origins.dir === '--dir' && origins.charter !== '--charter'
@@ -31,7 +31,7 @@ export const charter: Setting<string | null> = {
     mayMix(resolved) && !givesWay(resolved) ? (await mixing()).besideCharter(dir, resolved, true) : [],
   async supply(dir, { values, origins }) {
     if (givesWay({ values, origins })) return { charter: null }
-    const { files, founders } = (await import('../charter/charter.js')).readCharter(dir)
+    const { files, founders } = (await import('../charter/charter.ts')).readCharter(dir)
     // With a charter, always use TLS, however the address is written.
     const urls = ((values.at ?? values.god) as readonly string[] | null)?.map(withTls) ?? founders.map(({ url }) => url)
     return {
@@ -45,7 +45,7 @@ export const charter: Setting<string | null> = {
 /** Returns the names of the charter's founders, or [] if the command has no charter. */
 export async function founderNames({ charter }: { readonly charter: string | null }): Promise<string[]> {
   if (charter === null) return []
-  return (await import('../charter/charter.js')).readCharter(charter).founders.map(({ name }) => name)
+  return (await import('../charter/charter.ts')).readCharter(charter).founders.map(({ name }) => name)
 }
 
 /** `--compose` of commands that print the next steps. deploy/compose/compose.yml sets its variable. */

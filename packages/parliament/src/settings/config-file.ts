@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { cleanText, nearestName, ParliamentError, quoted } from '@paxon/wire'
-import { undeclared } from '../command-list.js'
-import { BACKSLASHES, inputJson } from '../input/json-input.js'
-import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from '../input/settings.js'
-import { fileBytes, path as pathFrom } from '../input/value-parsers.js'
+import { undeclared } from '../command-list.ts'
+import { BACKSLASHES, inputJson } from '../input/json-input.ts'
+import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from '../input/settings.ts'
+import { fileBytes, path as pathFrom } from '../input/value-parsers.ts'
 
 /** A larger file is assumed to be the wrong file. */
 const CONFIG_BYTES_MAX = 65_536

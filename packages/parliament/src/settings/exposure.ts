@@ -1,9 +1,9 @@
 import { hostname } from 'node:os'
 import { ISLAND_PORT, type IslandOptions, readIsland } from '@paxon/god'
 import { cleanText, ParliamentError } from '@paxon/wire'
-import { type Settings, type Values, value } from '../input/settings.js'
-import { isWildcard, oneOf } from '../input/value-parsers.js'
-import { insecure, refuseExposure } from './shared-flags.js'
+import { type Settings, type Values, value } from '../input/settings.ts'
+import { isWildcard, oneOf } from '../input/value-parsers.ts'
+import { insecure, refuseExposure } from './shared-flags.ts'
 
 /**
  * The settings that open `up` to other containers. They can be given only as flags. Variables and config keys of the

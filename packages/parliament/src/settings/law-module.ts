@@ -8,9 +8,9 @@ import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import { lawObjection } from '@paxon/priest'
 import { messageOf, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
-import { programPath } from '../programs.js'
-import { helperFlags } from '../signals.js'
-import { lendPackageTo } from './own-package.js'
+import { programPath } from '../programs.ts'
+import { helperFlags } from '../signals.ts'
+import { lendPackageTo } from './own-package.ts'
 
 /**
  * Loads the law that `--law` names: the default export of a module. That is the result of `defineLaw`, or a class

@@ -2,10 +2,10 @@ import { statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { cleanCertificates, PEM_BYTES_MAX, withTls } from '@paxon/messenger'
 import { ParliamentError, type ParliamentUrl } from '@paxon/wire'
-import { type Charter, readCharter } from '../charter/charter.js'
-import { secretFrom } from '../input/secret-file.js'
-import { RANK, type Resolved, rankOf, type Settings } from '../input/settings.js'
-import { fileBytes } from '../input/value-parsers.js'
+import { type Charter, readCharter } from '../charter/charter.ts'
+import { secretFrom } from '../input/secret-file.ts'
+import { RANK, type Resolved, rankOf, type Settings } from '../input/settings.ts'
+import { fileBytes } from '../input/value-parsers.ts'
 
 // Detects settings that mix two parliaments. A charter or URL gives addresses, a secret and a CA, and other settings
 // may override each of them. We take a flag as deliberate. But a variable or config file may be left over from another
@@ -85,7 +85,7 @@ async function foreignTo({ by, at, hasSecret, authorities }: Named, { values, or
 
 /** Whether `secret` is in one of the charter's `accepted-*` files, or belongs to an entry of its rights file. */
 async function isFurtherSecret(secret: string | undefined, { dir, files }: Charter): Promise<boolean> {
-  const { readSecrets } = await import('../reloading/secrets.js')
+  const { readSecrets } = await import('../reloading/secrets.ts')
   const paths = { 'secret-file': files.secret, 'accept-secrets': null, rights: files.rights, charter: dir }
   const read = await readSecrets(paths).catch(() => null)
   return Object.values({ ...read?.value.ofFolder, ...read?.value.ofEntries }).some((each) => each === secret)

@@ -1,10 +1,10 @@
 import { ABOVE_MAX, type NewIslandOptions } from '@paxon/god'
 import type { Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { flag, list, orNull, type Settings, type Values } from '../input/settings.js'
-import { names, wholeNumber } from '../input/value-parsers.js'
-import { compose, restoredCharter } from './charter.js'
-import { islandDir } from './priests.js'
+import { flag, list, orNull, type Settings, type Values } from '../input/settings.ts'
+import { names, wholeNumber } from '../input/value-parsers.ts'
+import { compose, restoredCharter } from './charter.ts'
+import { islandDir } from './priests.ts'
 
 /** The flags that `restore` and `refound` share. */
 export const newParliament = {

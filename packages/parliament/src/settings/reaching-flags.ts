@@ -1,5 +1,5 @@
 import type { ParliamentUrl, ShellFlags } from '@paxon/wire'
-import { RANK, type Resolved, rankOf, type Settings, type Sources } from '../input/settings.js'
+import { RANK, type Resolved, rankOf, type Settings, type Sources } from '../input/settings.ts'
 
 const REPEATED = ['config', 'charter', 'at', 'dir', 'secret-file', 'tls-ca', 'round-trip']
 

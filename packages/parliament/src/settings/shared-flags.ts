@@ -1,7 +1,7 @@
 import { isLoopback } from '@paxon/messenger'
 import { cleanText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
-import { flag, type Resolved, type Setting, type Settings, value } from '../input/settings.js'
-import { duration, type HostPort, oneOf, roundTripTime, secretPath } from '../input/value-parsers.js'
+import { flag, type Resolved, type Setting, type Settings, value } from '../input/settings.ts'
+import { duration, type HostPort, oneOf, roundTripTime, secretPath } from '../input/value-parsers.ts'
 
 /** `--round-trip` of every command that listens or connects. */
 export const roundTrip = value(

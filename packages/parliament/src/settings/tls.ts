@@ -1,5 +1,5 @@
-import { flag, list, type Reader, type Setting, value } from '../input/settings.js'
-import { secretPath } from '../input/value-parsers.js'
+import { flag, list, type Reader, type Setting, value } from '../input/settings.ts'
+import { secretPath } from '../input/value-parsers.ts'
 
 /**
  * Detects that the user gave the content of a PEM file (plain, or in base64 as Kubernetes shows it) instead of its

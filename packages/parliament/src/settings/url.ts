@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError, type ParliamentUrl, readUrl } from '@paxon/wire'
-import { rankOf, type Setting, value } from '../input/settings.js'
-import { urls } from '../input/value-parsers.js'
-import { mayMix } from './shared-flags.js'
+import { rankOf, type Setting, value } from '../input/settings.ts'
+import { urls } from '../input/value-parsers.ts'
+import { mayMix } from './shared-flags.ts'
 
 function urlFrom(text: string): ParliamentUrl {
   let read: ParliamentUrl
@@ -28,7 +28,7 @@ export const parliamentUrl: Setting<ParliamentUrl | null> = {
     default: null,
     isSecret: true,
   }),
-  check: async (url, resolved) => (mayMix(resolved) ? (await import('./mixing.js')).besideUrl(url, resolved) : []),
+  check: async (url, resolved) => (mayMix(resolved) ? (await import('./mixing.ts')).besideUrl(url, resolved) : []),
   async supply(url, { values, origins }) {
     const lead = (name: string) => rankOf(origins[name]) - rankOf(origins.url)
     if (lead('dir') > 0 || lead('charter') > 0) return { url: null }

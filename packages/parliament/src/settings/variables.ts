@@ -1,6 +1,6 @@
 import { cleanText, nearestName, showInvisible } from '@paxon/wire'
-import { undeclared } from '../command-list.js'
-import type { Settings, Sources } from '../input/settings.js'
+import { undeclared } from '../command-list.ts'
+import type { Settings, Sources } from '../input/settings.ts'
 
 // Finds variables of the environment that look like settings, and that no command reads.
 

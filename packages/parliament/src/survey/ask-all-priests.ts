@@ -7,11 +7,11 @@ import {
   type ParliamentUrl,
   type PriestStatus,
 } from '@paxon/wire'
-import { secretFrom } from '../input/secret-file.js'
-import { warningsOnStderr } from '../reloading/certificates.js'
-import { godEnvironment } from '../settings/god.js'
-import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
-import { type Addresses, namedIn, Survey } from './survey.js'
+import { secretFrom } from '../input/secret-file.ts'
+import { warningsOnStderr } from '../reloading/certificates.ts'
+import { godEnvironment } from '../settings/god.ts'
+import { noPriestFound, type PriestAddresses } from '../settings/priests.ts'
+import { type Addresses, namedIn, Survey } from './survey.ts'
 
 // Asks each priest of a parliament for its status.
 

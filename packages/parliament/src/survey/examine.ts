@@ -1,7 +1,7 @@
 import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
 import { type HealthReport, judgeHealth, progressOf, type Trial } from '@paxon/wire'
-import type { PriestAddresses } from '../settings/priests.js'
-import { askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-all-priests.js'
+import type { PriestAddresses } from '../settings/priests.ts'
+import { askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-all-priests.ts'
 
 /**
  * A health check passes a test decree through one priest. If there is no result after this fraction of the deadline, it

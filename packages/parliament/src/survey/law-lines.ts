@@ -1,6 +1,6 @@
 import { STORE_WARN_PERCENT, showInvisible, sizeText } from '@paxon/wire'
-import { advice } from '../output/advice.js'
-import type { StatusLine } from './ask-all-priests.js'
+import { advice } from '../output/advice.ts'
+import type { StatusLine } from './ask-all-priests.ts'
 
 export function lawTexts(lines: readonly StatusLine[]): string[] {
   const laws = lines.flatMap(({ name, applied, ownLaw }) => (ownLaw ? [{ ...ownLaw, name, at: applied ?? 0 }] : []))

@@ -13,9 +13,9 @@ import {
   sizeText,
   standingOf,
 } from '@paxon/wire'
-import { advice } from '../output/advice.js'
-import { coloured, type Style } from '../output/colours.js'
-import type { StatusLine } from './ask-all-priests.js'
+import { advice } from '../output/advice.ts'
+import { coloured, type Style } from '../output/colours.ts'
+import type { StatusLine } from './ask-all-priests.ts'
 
 const HEADS = [
   '',

@@ -1,11 +1,11 @@
 import type { Citizen } from '@paxon/citizen'
 import { attachedPut, isAttachedForm, KeyValueLaw, VALUE_BYTES_MAX } from '@paxon/law'
 import { readLedger } from '@paxon/ledger'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { HttpIsland, linesOf } from '../../../../testing/http/http-island.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import type { Island } from '../../../../testing/priest/island.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { HttpIsland, linesOf } from '../../../../testing/http/http-island.ts'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import type { Island } from '../../../../testing/priest/island.ts'
 
 /** Values that travel beside their JSON, and priests that cannot take them so. */
 

@@ -1,12 +1,12 @@
 import { Citizen } from '@paxon/citizen'
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type Law, putBody, type State } from '@paxon/law'
 import { Messenger } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Gift, NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
-import { Bank } from '../../../../testing/law/bank.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
-import { lawTexts } from '../../src/survey/law-lines.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Gift, NAMES, setUp } from '../../../../testing/citizen/deployed-bank.ts'
+import { Bank } from '../../../../testing/law/bank.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TwistedLaw } from '../../../../testing/priest/twisted-law.ts'
+import { lawTexts } from '../../src/survey/law-lines.ts'
 
 /** The rules of docs/internals/LAWS.md. */
 

@@ -1,13 +1,13 @@
 import type { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
 import { KeyValueLaw, leaseBody } from '@paxon/law'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { collect } from '../../../../testing/citizen/past-states.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { storeOf } from '../../../../testing/priest/past-store.js'
-import { putAbsent } from '../../src/importing/put-absent.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { collect } from '../../../../testing/citizen/past-states.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { storeOf } from '../../../../testing/priest/past-store.ts'
+import { putAbsent } from '../../src/importing/put-absent.ts'
 
 /** What `history` and `export` read from the ledgers of real priests in memory. */
 

@@ -1,7 +1,7 @@
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { PaxonProvider } from '../../src/entries/openfeature.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { PaxonProvider } from '../../src/entries/openfeature.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 

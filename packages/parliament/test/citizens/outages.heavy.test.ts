@@ -1,8 +1,8 @@
 import type { CitizenOptions } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { PaxonStore } from '../../src/entries/express-rate-limit.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { PaxonStore } from '../../src/entries/express-rate-limit.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const AT_ONCE = { ms: 0, outcome: 'none', message: expect.stringContaining('failFast') }

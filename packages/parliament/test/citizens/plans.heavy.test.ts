@@ -1,11 +1,11 @@
 import { burstBeside, type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import * as fc from 'fast-check'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
-import { lackOfRoom } from '../../src/importing/room.js'
-import { sync } from '../../src/importing/sync.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
+import { lackOfRoom } from '../../src/importing/room.ts'
+import { sync } from '../../src/importing/sync.ts'
 
 /** The plans of `import --sync` and `undo`, against a real priest. */
 

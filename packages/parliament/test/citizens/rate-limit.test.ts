@@ -1,9 +1,9 @@
 import type { Citizen } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { expectWarnings } from '../../../../testing/warnings.js'
-import { PaxonStore } from '../../src/entries/express-rate-limit.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { expectWarnings } from '../../../../testing/warnings.ts'
+import { PaxonStore } from '../../src/entries/express-rate-limit.ts'
 
 type Work = (store: PaxonStore, citizen: Citizen, island: Island) => Promise<void>
 

@@ -2,12 +2,12 @@ import { askPriest } from '@paxon/god'
 import { defineLaw, isRefusal, KeyValueLaw, leaseBody, lockBody, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { limitInRefusal, type ParliamentError, reasonOfRefusal, says } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { add, orders, setUp } from '../../../../testing/citizen/consumers.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { printFailure } from '../../src/output/print-and-exit-codes.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { add, orders, setUp } from '../../../../testing/citizen/consumers.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { printFailure } from '../../src/output/print-and-exit-codes.ts'
 
 /** Makes refusals for real, and reads them back. */
 

@@ -1,6 +1,6 @@
 import type { CitizenOptions } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { badDay, SHORT_HISTORY } from '../../../../testing/citizen/bad-day.js'
+import { badDay, SHORT_HISTORY } from '../../../../testing/citizen/bad-day.ts'
 
 /** One bad day for many programs at once, since its outages take most of the time of a test. */
 

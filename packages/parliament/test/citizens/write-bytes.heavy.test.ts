@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { isAttachedForm, KeyValueLaw, parseAttached } from '@paxon/law'
-import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
-import { putAbsent } from '../../src/importing/put-absent.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { putAbsent } from '../../src/importing/put-absent.ts'
 
 /**
  * Pins the bytes of each write with each combination of options. They decide which feature level a call needs, what the

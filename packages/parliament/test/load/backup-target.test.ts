@@ -11,8 +11,8 @@ import {
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { ParliamentError } from '@paxon/wire'
-import { backupOf, LargeBackup, temporaryPaths } from '../../../../testing/god/backups.js'
-import { writeBackupFile } from '../../src/output/backup-target.js'
+import { backupOf, LargeBackup, temporaryPaths } from '../../../../testing/god/backups.ts'
+import { writeBackupFile } from '../../src/output/backup-target.ts'
 
 const at = temporaryPaths()
 const BACKUP = backupOf()

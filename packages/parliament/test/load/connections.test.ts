@@ -1,8 +1,8 @@
 import { getQuestion } from '@paxon/law'
 import { AuthenticatedNetwork, type CloseReason, type Connection, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** The close codes of docs/reference/ERRORS.md, and how the citizens' library or another priest reacts to each. */
 

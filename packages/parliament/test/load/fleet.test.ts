@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Many clients with mirrors and leases, at real priests in memory. The benchmark `fleet` has thousands. */
 

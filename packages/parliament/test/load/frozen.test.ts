@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Priests that are frozen or cut off say nothing, and their connections stay open. */
 

@@ -1,9 +1,9 @@
 import { getQuestion, KeyValueLaw, type Law, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
+import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.ts'
 
 /**
  * The error codes of docs/reference/ERRORS.md that have to do with the law and sessions, with real priests in memory.

@@ -1,8 +1,8 @@
 import type { Citizen, WatchEvent } from '@paxon/citizen'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { SendQueue } from '../../../../testing/internals.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { coalesced } from '../../src/running/coalesce.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { SendQueue } from '../../../../testing/internals.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { coalesced } from '../../src/running/coalesce.ts'
 
 async function setUp() {
   const island = await Island.founded('alpha')

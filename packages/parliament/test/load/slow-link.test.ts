@@ -1,8 +1,8 @@
 import type { Citizen } from '@paxon/citizen'
 import { type Connection, MemoryNetwork, type Network } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { watched } from '../../../../testing/priest/roll-island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { watched } from '../../../../testing/priest/roll-island.ts'
 
 /**
  * A client holds a lock with the default TTL while it loads 3 MB over a link of 1 Mbit/s, in virtual time. For another

@@ -6,10 +6,10 @@ import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import { LAST } from '../../../../testing/processes/releases.js'
-import { outcomesOf, tried } from './limited-rights.js'
-import { RecordingProxy } from './recording-proxy.js'
-import { releasedService } from './released.js'
-import { Terminal } from './terminal.js'
+import { outcomesOf, tried } from './limited-rights.ts'
+import { RecordingProxy } from './recording-proxy.ts'
+import { releasedService } from './released.ts'
+import { Terminal } from './terminal.ts'
 
 jest.setTimeout(TEST_MS)
 

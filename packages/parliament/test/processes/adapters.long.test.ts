@@ -6,9 +6,9 @@ import type { Citizen } from '@paxon/citizen'
 import type { Store } from 'express-rate-limit'
 import type { RunCoordinator } from 'node-cron'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PaxonStore } from '../../src/entries/express-rate-limit.js'
-import { PaxonCoordinator } from '../../src/entries/node-cron.js'
-import { PaxonProvider } from '../../src/entries/openfeature.js'
+import { PaxonStore } from '../../src/entries/express-rate-limit.ts'
+import { PaxonCoordinator } from '../../src/entries/node-cron.ts'
+import { PaxonProvider } from '../../src/entries/openfeature.ts'
 
 /** The adapters with their real hosts. The types of the variables show that they fit the hosts' interfaces. */
 

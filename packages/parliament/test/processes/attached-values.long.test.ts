@@ -4,7 +4,7 @@ import { Citizen } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { CITIZEN_VERSIONS, decodeReplies, encodeRequests, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** Values that travel beside their JSON, in the tools. */
 

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster, type Ready } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 
 jest.setTimeout(TEST_MS)

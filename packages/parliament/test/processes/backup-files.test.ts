@@ -3,8 +3,8 @@ import { basename } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
 import { eventually } from '../../../../testing/eventually.js'
-import { backupOf, LEASED } from '../../../../testing/god/backups.js'
-import { onTerminal, Terminal } from './terminal.js'
+import { backupOf, LEASED } from '../../../../testing/god/backups.ts'
+import { onTerminal, Terminal } from './terminal.ts'
 
 /** Backups and other output where they meet files, pipes, terminals and disks that fill. */
 

@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.ts'
 
 /** A backup of a living parliament, and what `restore` and `refound` make of it and of ledgers, as real processes. */
 

@@ -3,8 +3,8 @@ import { createServer } from 'node:net'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 import type { Ended } from '../../../../testing/processes/process.js'
-import { leftovers, NOTHING, nothingIsLeft } from './leftovers.js'
-import { kill, Terminal } from './terminal.js'
+import { leftovers, NOTHING, nothingIsLeft } from './leftovers.ts'
+import { kill, Terminal } from './terminal.ts'
 
 const terminal = Terminal.forEachTest()
 

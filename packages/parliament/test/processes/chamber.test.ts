@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { writeUrl } from '@paxon/wire'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.ts'
 
 jest.setTimeout(60_000)
 

@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Load } from './load.js'
+import { Load } from './load.ts'
 
 /**
  * Follows CHANGELOG.md, "Change over to a charter", under load. A call that fails ends the load with its

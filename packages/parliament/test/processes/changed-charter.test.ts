@@ -3,9 +3,9 @@ import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run, runShort } from '../../../../testing/processes/command-server.js'
+import { run, runShort } from '../../../../testing/processes/command-server.ts'
 import type { Process } from '../../../../testing/processes/process.js'
-import { copyCharter } from './charter-steps.js'
+import { copyCharter } from './charter-steps.ts'
 
 // One priest of `serve`, whose charter is changed while it runs.
 

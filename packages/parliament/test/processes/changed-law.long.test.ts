@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 
 /** The recipes of docs/programs/STATE-MACHINE.md, "Change a law", with real processes. */

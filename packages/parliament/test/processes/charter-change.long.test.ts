@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { runShort } from '../../../../testing/processes/command-server.js'
-import type { CharterReport } from '../../src/charter-check/report.js'
-import { copyCharter, recipes, runLines } from './charter-steps.js'
+import { runShort } from '../../../../testing/processes/command-server.ts'
+import type { CharterReport } from '../../src/charter-check/report.ts'
+import { copyCharter, recipes, runLines } from './charter-steps.ts'
 
 // Three seats and a learner change their secret and their CA under load, by the lines that `charter` prints.
 

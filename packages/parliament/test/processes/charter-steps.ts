@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
 
 /** As `rsync -a --delete` does. */

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { type ClientList, RELEASE } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { clientPrograms } from './client-programs.js'
-import { Terminal } from './terminal.js'
+import { clientPrograms } from './client-programs.ts'
+import { Terminal } from './terminal.ts'
 
 const terminal = Terminal.forEachTest()
 const cluster = new Cluster({ count: 2 })

@@ -6,9 +6,9 @@ import { NodeDisk, readLedger } from '@paxon/ledger'
 import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { writeCharter } from '../../src/charter/write-charter.js'
-import { found } from '../../src/serving/found.js'
-import { machines } from './machines.js'
+import { writeCharter } from '../../src/charter/write-charter.ts'
+import { found } from '../../src/serving/found.ts'
+import { machines } from './machines.ts'
 
 const WAIT = { deadlineMs: DEADLINE_MS }
 const THREE = ['alpha', 'beta', 'gamma']

@@ -15,8 +15,8 @@ import {
 } from '@paxon/wire'
 import { soon } from '../../../../testing/eventually.js'
 import type { Ended, Process } from '../../../../testing/processes/process.js'
-import { openMutePriest } from './mute-priest.js'
-import { Terminal } from './terminal.js'
+import { openMutePriest } from './mute-priest.ts'
+import { Terminal } from './terminal.ts'
 
 /**
  * The error codes and close codes of docs/reference/ERRORS.md, as commands and sockets get them from a god and two

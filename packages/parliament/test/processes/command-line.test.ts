@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
-import { COMMANDS, commandName } from '../../src/command-list.js'
-import { Terminal } from './terminal.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
+import { COMMANDS, commandName } from '../../src/command-list.ts'
+import { Terminal } from './terminal.ts'
 
 /** How command lines are read, what is said about wrong ones, and what help and completions show. */
 

@@ -5,12 +5,12 @@ import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import type { Process } from '../../../../testing/processes/process.js'
-import { machineMs } from '../../src/running/guard.js'
-import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
-import { ProcessTree } from '../../src/running/process-tree.js'
-import { kill, type StartOptions, Terminal } from './terminal.js'
+import { machineMs } from '../../src/running/guard.ts'
+import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.ts'
+import { ProcessTree } from '../../src/running/process-tree.ts'
+import { kill, type StartOptions, Terminal } from './terminal.ts'
 
 /** What becomes of the commands that `lock` and `watch` run, and of the processes that these start. */
 

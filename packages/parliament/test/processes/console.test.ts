@@ -9,7 +9,7 @@ import { CITIZEN_VERSIONS, decodeReplies, encodeRequests, SUBPROTOCOL } from '@p
 import WebSocket from 'ws'
 import { TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.ts'
 
 jest.setTimeout(TEST_MS)
 

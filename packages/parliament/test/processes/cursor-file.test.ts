@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 
 const cluster = new Cluster({ count: 1 })
 const file = join(cluster.folder, 'cursor')

@@ -3,11 +3,11 @@ import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
-import type { Bank } from '../../../../testing/law/bank.js'
+import type { Bank } from '../../../../testing/law/bank.ts'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { haveEnded } from '../../../../testing/processes/machine.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** The bank of examples/own-law in real processes, with more commands and questions. */
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 const EXAMPLE = resolve(__dirname, '../../../../examples/embedded/main.js')
 

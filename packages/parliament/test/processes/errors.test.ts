@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { CLOSE } from '@paxon/wire'
 import { soon } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
-import { runningCommand } from '../../src/running-command.js'
-import { parliament } from '../in-process.js'
-import { openMutePriest } from './mute-priest.js'
+import { run } from '../../../../testing/processes/command-server.ts'
+import { runningCommand } from '../../src/running-command.ts'
+import { parliament } from '../in-process.ts'
+import { openMutePriest } from './mute-priest.ts'
 
 const island = new Cluster({ mode: 'up' })
 afterAll(() => island.remove())

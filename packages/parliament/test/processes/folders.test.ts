@@ -1,9 +1,9 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
-import { leftovers, NOTHING } from './leftovers.js'
-import { Terminal } from './terminal.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.ts'
+import { leftovers, NOTHING } from './leftovers.ts'
+import { Terminal } from './terminal.ts'
 
 /** Folders of priests that were deleted, or replaced by others. */
 

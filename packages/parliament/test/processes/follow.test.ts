@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { TEST_MS } from '../../../../testing/eventually.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 jest.setTimeout(TEST_MS)
 

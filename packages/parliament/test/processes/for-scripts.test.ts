@@ -3,8 +3,8 @@ import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
-import { openMutePriest } from './mute-priest.js'
-import { Terminal } from './terminal.js'
+import { openMutePriest } from './mute-priest.ts'
+import { Terminal } from './terminal.ts'
 
 /** `get`, `put`, `delete` and `cas`, whose output and exit codes are for scripts, and what all commands escape. */
 

@@ -5,8 +5,8 @@ import { Citizen } from '@paxon/citizen'
 import { NodeDisk } from '@paxon/ledger'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { leftovers, nothingIsLeft } from './leftovers.js'
-import { Terminal } from './terminal.js'
+import { leftovers, nothingIsLeft } from './leftovers.ts'
+import { Terminal } from './terminal.ts'
 
 let terminal: Terminal
 beforeEach(() => {

@@ -4,7 +4,7 @@ import { GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { isAlive } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** God and priests that are started one by one, as in containers, and commands that god carries out. */
 

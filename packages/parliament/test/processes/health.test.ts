@@ -1,6 +1,6 @@
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 
 jest.setTimeout(TEST_MS)

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { eventually } from '../../../../testing/eventually.js'
 import { unpack } from '../../../../testing/processes/releases.js'
-import { SINCE_BACKUPS } from './released.js'
-import { Terminal } from './terminal.js'
+import { SINCE_BACKUPS } from './released.ts'
+import { Terminal } from './terminal.ts'
 
 /** `history`, `export` and `import --if-absent`. */
 

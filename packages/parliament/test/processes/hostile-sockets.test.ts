@@ -2,12 +2,12 @@ import { connect } from 'node:net'
 import { encodeGodMessage, encodeHello, encodePeerFrame, encodeRequests, type GodMessage } from '@paxon/wire'
 import * as fc from 'fast-check'
 import { soon } from '../../../../testing/eventually.js'
-import { drawer } from '../../../../testing/priest/host.js'
+import { drawer } from '../../../../testing/priest/host.ts'
 import { residentBytes } from '../../../../testing/processes/machine.js'
-import { sampled } from '../../../../testing/property-tests.js'
-import { godMessage, joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
-import { HostileFrames } from '../../../../testing/wire/hostile-frames.js'
-import { Terminal } from './terminal.js'
+import { sampled } from '../../../../testing/property-tests.ts'
+import { godMessage, joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.ts'
+import { HostileFrames } from '../../../../testing/wire/hostile-frames.ts'
+import { Terminal } from './terminal.ts'
 
 let terminal: Terminal
 beforeEach(() => {

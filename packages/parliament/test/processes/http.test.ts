@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { DEADLINE_MS, soon } from '../../../../testing/eventually.js'
 import { startNginx } from '../../../../testing/http/nginx.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.ts'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
 
 const ROOT = join(__dirname, '../../../..')

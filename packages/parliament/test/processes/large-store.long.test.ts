@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import type { Citizen } from '@paxon/citizen'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { onTerminal, Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.ts'
 
 /** Snapshots of many frames beside the last release, and the progress of long commands. */
 

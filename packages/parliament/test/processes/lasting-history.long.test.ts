@@ -7,7 +7,7 @@ import type { Citizen, WatchEvent } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** The history under `serve`, when priests are away and disks are replaced. The first test ages the parliament. */
 

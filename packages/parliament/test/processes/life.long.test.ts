@@ -6,10 +6,10 @@ import { connect } from 'node:tls'
 import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { runShort } from '../../../../testing/processes/command-server.js'
+import { runShort } from '../../../../testing/processes/command-server.ts'
 import type { Json } from '../../../../testing/processes/process.js'
-import type { CharterReport } from '../../src/charter-check/report.js'
-import { copyCharter, recipes, runLines } from './charter-steps.js'
+import type { CharterReport } from '../../src/charter-check/report.ts'
+import { copyCharter, recipes, runLines } from './charter-steps.ts'
 
 /**
  * The life of one parliament of `serve` processes, by the steps of DEPLOYMENT, ROLL, SECURITY and BACKUP in docs/. Each

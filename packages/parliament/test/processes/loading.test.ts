@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
 
 /** Which modules a command loads, and from where. Its input and output are pipes, as in a script or a container. */

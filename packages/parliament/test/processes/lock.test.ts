@@ -4,7 +4,7 @@ import { leaseBody, lockBody } from '@paxon/law'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { isAlive } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** `parliament lock` and `decree transact`. */
 

@@ -3,7 +3,7 @@ import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
-import { LogWriter, plainOutlet } from '../../src/output/log-writer.js'
+import { LogWriter, plainOutlet } from '../../src/output/log-writer.ts'
 
 let folder: string
 beforeEach(() => {

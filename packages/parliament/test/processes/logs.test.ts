@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, soon, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
-import { type Reign, reigns } from './reigns.js'
-import { Terminal } from './terminal.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.ts'
+import { type Reign, reigns } from './reigns.ts'
+import { Terminal } from './terminal.ts'
 
 jest.setTimeout(TEST_MS)
 

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryFolder } from '../../../../testing/folder.js'
+import { temporaryFolder } from '../../../../testing/folder.ts'
 import { Cluster, NAMES } from '../../../../testing/processes/cluster.js'
-import { writeCharter } from '../../src/charter/write-charter.js'
-import { type ServeOptions, type Serving, serve } from '../../src/serving/serve.js'
+import { writeCharter } from '../../src/charter/write-charter.ts'
+import { type ServeOptions, type Serving, serve } from '../../src/serving/serve.ts'
 
 const running: Serving[] = []
 export const stopAll = () => Promise.all(running.splice(0).map((each) => each.leave({ all: true })))

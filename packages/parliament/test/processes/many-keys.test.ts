@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { onTerminal, Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.ts'
 
 /** `import`, `delete --prefix`, `get --wait` and `watch --coalesce`. */
 

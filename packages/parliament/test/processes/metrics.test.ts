@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { samplesOf } from '../../../../testing/scrape.js'
-import { MONITORING, promtool, withPrometheus } from './prometheus.js'
+import { samplesOf } from '../../../../testing/scrape.ts'
+import { MONITORING, promtool, withPrometheus } from './prometheus.ts'
 
 jest.setTimeout(TEST_MS)
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { eventually } from '../../../../testing/eventually.js'
-import { onTerminal, Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.ts'
 
 // The parts of the tour and of `up --listen` that need no container. chaos/containers has the others.
 

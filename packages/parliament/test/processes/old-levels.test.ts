@@ -2,7 +2,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 
 /** Data of a feature level at which priests no longer serve are migrated by a majority, while one priest is absent. */

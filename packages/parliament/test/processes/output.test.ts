@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { diskOf, FOUNDING, founded, sound } from '../../../../testing/archive/island.js'
+import { diskOf, FOUNDING, founded, sound } from '../../../../testing/archive/island.ts'
 import { eventually } from '../../../../testing/eventually.js'
-import { openMutePriest } from './mute-priest.js'
-import { onTerminal, Terminal } from './terminal.js'
+import { openMutePriest } from './mute-priest.ts'
+import { onTerminal, Terminal } from './terminal.ts'
 
 /**
  * What commands read from stdin, and what they print: on a terminal, into pipes, and where nobody reads or there is no

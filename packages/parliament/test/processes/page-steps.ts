@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Process } from '../../../../testing/processes/process.js'
-import type { Terminal } from './terminal.js'
+import type { Terminal } from './terminal.ts'
 
 /** The commands of a page in docs/operations, each with the output that the page shows for it. */
 export function stepsBySection(name: string) {

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { releasedService } from './released.js'
-import { restart } from './upgrading.js'
+import { releasedService } from './released.ts'
+import { restart } from './upgrading.ts'
 
 const OLD = LAST.release
 const cluster = new Cluster({ hosts: [{ release: OLD }, {}, { release: OLD }] })

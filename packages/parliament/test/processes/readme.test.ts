@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
-import { Terminal } from './terminal.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
+import { Terminal } from './terminal.ts'
 
 const README = readFileSync(resolve(__dirname, '../../../../README.md'), 'utf8')
 

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LogLine } from '../../src/output/log-reader.js'
-import { keptLines } from '../../src/output/log-reader.js'
+import type { LogLine } from '../../src/output/log-reader.ts'
+import { keptLines } from '../../src/output/log-reader.ts'
 
 interface Event {
   readonly time: number

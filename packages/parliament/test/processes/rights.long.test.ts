@@ -3,9 +3,9 @@ import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { outcomesOf, RIGHTS, tried } from './limited-rights.js'
-import { Load } from './load.js'
-import { Terminal } from './terminal.js'
+import { outcomesOf, RIGHTS, tried } from './limited-rights.ts'
+import { Load } from './load.ts'
+import { Terminal } from './terminal.ts'
 
 const [OLD, NEW, BILLING] = ['old', 'new', 'billing'].map((name) => `open-sesame-for-${name}`) as [
   string,

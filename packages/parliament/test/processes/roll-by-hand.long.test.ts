@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path'
 import type { RollStatus } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import type { Process } from '../../../../testing/processes/process.js'
 import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 

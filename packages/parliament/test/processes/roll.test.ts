@@ -2,10 +2,10 @@ import { existsSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run, runShort } from '../../../../testing/processes/command-server.js'
+import { run, runShort } from '../../../../testing/processes/command-server.ts'
 import { haveEnded } from '../../../../testing/processes/machine.js'
-import { nothingIsLeft } from './leftovers.js'
-import { Load } from './load.js'
+import { nothingIsLeft } from './leftovers.ts'
+import { Load } from './load.ts'
 
 /** The commands of docs/operations/ROLL.md under `parliament up`, which follows the roll. */
 

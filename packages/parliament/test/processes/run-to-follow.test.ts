@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RunToFollow } from './run-to-follow.js'
-import { Terminal } from './terminal.js'
+import { RunToFollow } from './run-to-follow.ts'
+import { Terminal } from './terminal.ts'
 
 const PAGE = readFileSync(join(__dirname, '../../../../docs/internals/MESSAGEBOOK.md'), 'utf8')
 const [, SECTION = ''] = PAGE.split('## A run to follow by hand\n')

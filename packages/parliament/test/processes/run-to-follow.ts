@@ -4,8 +4,8 @@ import { Citizen } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { PriestOptions } from '@paxon/priest'
-import { drawer } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { drawer } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 

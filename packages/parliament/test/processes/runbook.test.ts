@@ -2,8 +2,8 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { patternOf, startService, stepsBySection, typeLines } from './page-steps.js'
-import { type StartOptions, Terminal } from './terminal.js'
+import { patternOf, startService, stepsBySection, typeLines } from './page-steps.ts'
+import { type StartOptions, Terminal } from './terminal.ts'
 
 /**
  * Causes the troubles of docs/operations/RUNBOOK.md in three `serve` processes, and types each command of the page into

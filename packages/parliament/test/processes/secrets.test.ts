@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 const SECRET = 'open-sesame-5b1f'
 

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { noEffects } from '@paxon/synod'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { type Json, Process } from '../../../../testing/processes/process.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 const run = async (...words: readonly string[]): Promise<{ code: number | null; last: Json | undefined }> => {
   const command = new Process([process.execPath, PROGRAM, 'simulate', ...words, '--json'])

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { freePort } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { kill, Terminal } from './terminal.js'
+import { kill, Terminal } from './terminal.ts'
 
 /** Commands that run for long, while nobody takes what they print. */
 

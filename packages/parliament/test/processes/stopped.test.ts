@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 const terminal = Terminal.forEachTest()
 

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { REPEAT_MS } from '../../src/signals.js'
-import { nothingIsLeft } from './leftovers.js'
-import { Load } from './load.js'
+import { REPEAT_MS } from '../../src/signals.ts'
+import { nothingIsLeft } from './leftovers.ts'
+import { Load } from './load.ts'
 
 /** Priests that are told to leave, and priests that hang. */
 

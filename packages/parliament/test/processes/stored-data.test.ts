@@ -3,10 +3,10 @@ import { join, resolve } from 'node:path'
 import { ACCOUNTS_LEVEL, LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { freePort } from '../../../../testing/processes/machine.js'
 import { unpack } from '../../../../testing/processes/releases.js'
-import { SINCE_BACKUPS, WITH_DATA } from './released.js'
+import { SINCE_BACKUPS, WITH_DATA } from './released.ts'
 
 /** What releases have stored opens whole: ledgers of the formats from 2 on, snapshots, backups, and a charter. */
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** What users of `import --sync` and `undo` type and read. plans.heavy.test.ts has the states that result. */
 

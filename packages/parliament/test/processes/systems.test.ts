@@ -4,7 +4,7 @@ import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../../../testing/eventually.js'
 import { ownEnvironment } from '../../../../testing/processes/process.js'
-import { kill, Terminal } from './terminal.js'
+import { kill, Terminal } from './terminal.ts'
 
 const ROOT = resolve(__dirname, '../../../..')
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { patternOf, startService, stepsBySection, typeLines } from './page-steps.js'
-import { Terminal } from './terminal.js'
+import { patternOf, startService, stepsBySection, typeLines } from './page-steps.ts'
+import { Terminal } from './terminal.ts'
 
 const terminal = Terminal.forEachTest()
 

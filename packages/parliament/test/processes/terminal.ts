@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { soon } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.ts'
 import { signal } from '../../../../testing/processes/machine.js'
 import { type Ended, ownEnvironment, type Process } from '../../../../testing/processes/process.js'
 

@@ -9,13 +9,13 @@ import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import type { PriestStatus } from '@paxon/wire'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
+import { Authority } from '../../../../testing/messenger/authority.ts'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, run, runShort } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, run, runShort } from '../../../../testing/processes/command-server.ts'
 import { type Json, ownEnvironment, type Process } from '../../../../testing/processes/process.js'
-import { samplesOf } from '../../../../testing/scrape.js'
-import { Load } from './load.js'
-import { RecordingProxy } from './recording-proxy.js'
+import { samplesOf } from '../../../../testing/scrape.ts'
+import { Load } from './load.ts'
+import { RecordingProxy } from './recording-proxy.ts'
 
 /**
  * Follows docs/operations/SECURITY.md, "TLS", with one parliament, from test to test. All connections lead through

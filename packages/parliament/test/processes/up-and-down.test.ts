@@ -3,10 +3,10 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { Cluster, type Ready } from '../../../../testing/processes/cluster.js'
-import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.ts'
 import { haveEnded, isAlive } from '../../../../testing/processes/machine.js'
-import { leftovers, nothingIsLeft } from './leftovers.js'
-import { Load } from './load.js'
+import { leftovers, nothingIsLeft } from './leftovers.ts'
+import { Load } from './load.ts'
 
 /** `up` and `down` of three real priests, and what becomes of them without god. */
 

@@ -1,4 +1,4 @@
 import { LAST } from '../../../../testing/processes/releases.js'
-import { testUpgrade } from './upgrading.js'
+import { testUpgrade } from './upgrading.ts'
 
 describe(`a parliament of ${LAST.release}, with leases, locks and keys that expire,`, () => testUpgrade('serve'))

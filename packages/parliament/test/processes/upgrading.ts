@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run } from '../../../../testing/processes/command-server.ts'
 import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, releasedService, WITH_DATA } from './released.js'
-import { Shop } from './shop.js'
+import { CitizenProcess, releasedService, WITH_DATA } from './released.ts'
+import { Shop } from './shop.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */

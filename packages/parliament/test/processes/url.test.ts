@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { temporaryFolder } from '../../../../testing/folder.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { temporaryFolder } from '../../../../testing/folder.ts'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.ts'
 import { ownEnvironment, Process } from '../../../../testing/processes/process.js'
 
 const cwd = temporaryFolder()

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 
 /** What the commands tell an operator under `serve`. */
 

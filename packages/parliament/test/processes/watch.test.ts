@@ -1,5 +1,5 @@
 import { soon } from '../../../../testing/eventually.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from './terminal.ts'
 
 /** `parliament list` and `parliament watch`. */
 

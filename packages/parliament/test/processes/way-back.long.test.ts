@@ -4,8 +4,8 @@ import { RELEASE } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { CitizenProcess } from './released.js'
-import { agree, startStored } from './upgrading.js'
+import { CitizenProcess } from './released.ts'
+import { agree, startStored } from './upgrading.ts'
 
 const SETTINGS = { 'config/fee': '1', 'config/zone': 'eu' }
 

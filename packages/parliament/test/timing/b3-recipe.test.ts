@@ -1,7 +1,7 @@
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { votersIn } from '../../../../testing/processes/ballots.js'
-import { Terminal } from '../processes/terminal.js'
+import { Terminal } from '../processes/terminal.ts'
 
 jest.setTimeout(120_000)
 

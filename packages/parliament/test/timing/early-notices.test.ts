@@ -1,6 +1,6 @@
 import { type AddressInfo, createServer } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
-import { onTerminal, Terminal } from '../processes/terminal.js'
+import { onTerminal, Terminal } from '../processes/terminal.ts'
 
 /** What a command that waits says on a terminal after a few seconds, and when it says nothing. */
 

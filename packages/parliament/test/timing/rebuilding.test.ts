@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { Terminal } from '../processes/terminal.js'
+import { Terminal } from '../processes/terminal.ts'
 
 /** Priests and commands of a clone load their modules from `dist/` at any time, also while npm runs `prepare` there. */
 

@@ -4,7 +4,7 @@ import WebSocket from 'ws'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { cpuMs } from '../../../../testing/processes/machine.js'
-import { Load } from '../processes/load.js'
+import { Load } from '../processes/load.ts'
 
 const MIB = 1024 * 1024
 /** The memory that one slow reader may cost, with garbage that is not collected yet. */

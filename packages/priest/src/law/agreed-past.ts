@@ -1,9 +1,9 @@
 import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError } from '@paxon/law'
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
-import { type Digest, digestText } from './digest-comparison.js'
-import { LAST_ANSWERS_FILE } from './digest-file.js'
-import type { Halt, LawGuard } from './law-guard.js'
+import { type Digest, digestText } from './digest-comparison.ts'
+import { LAST_ANSWERS_FILE } from './digest-file.ts'
+import type { Halt, LawGuard } from './law-guard.ts'
 
 /**
  * For how many recent decrees this priest keeps its digest (checksum). A peer may report a digest that a majority

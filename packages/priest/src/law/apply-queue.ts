@@ -1,7 +1,7 @@
 import type { DecreeOutcome } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { Decree, Effects, RollChange } from '@paxon/synod'
-import { rollChangeBy } from './roll-conversions.js'
+import { rollChangeBy } from './roll-conversions.ts'
 
 export interface ApplyQueueOptions {
   /** `apply` returns null if the outcome is not known yet, as during a rebuild. */

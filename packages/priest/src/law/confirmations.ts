@@ -2,12 +2,12 @@ import type { LawExecutor } from '@paxon/law'
 import type { Messenger } from '@paxon/messenger'
 import type { Birth, Identity, LegislatorCore, Name } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
-import { CONFIRMATIONS } from '../carrier.js'
-import type { PriestLoop } from '../loop.js'
-import type { AgreedPast } from './agreed-past.js'
-import { decodeDigests, encodeDigests } from './digest-comparison.js'
-import type { LawKeeper } from './law-keeper.js'
-import { tally } from './tally.js'
+import { CONFIRMATIONS } from '../carrier.ts'
+import type { PriestLoop } from '../loop.ts'
+import type { AgreedPast } from './agreed-past.ts'
+import { decodeDigests, encodeDigests } from './digest-comparison.ts'
+import type { LawKeeper } from './law-keeper.ts'
+import { tally } from './tally.ts'
 
 export interface ConfirmationsOptions {
   readonly me: Birth

@@ -1,8 +1,8 @@
 import type { Birth, Brand, Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
-import { DIGESTS } from '../carrier.js'
-import type { LawGuard } from './law-guard.js'
-import { keepLatest, tally } from './tally.js'
+import { DIGESTS } from '../carrier.ts'
+import type { LawGuard } from './law-guard.ts'
+import { keepLatest, tally } from './tally.ts'
 
 /** 64 bits as 16 hex digits. */
 export type DigestText = Brand<string, 'DigestText'>

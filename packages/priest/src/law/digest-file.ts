@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { type Disk, type DiskFile, isFileError, writeAll } from '@paxon/ledger'
-import { type Digest, decodeDigests, encodeDigests } from './digest-comparison.js'
+import { type Digest, decodeDigests, encodeDigests } from './digest-comparison.ts'
 
 /** Has the digest as of this priest's last answer. It is written before clients get that answer. */
 export const LAST_ANSWERS_FILE = 'last-answers'

@@ -1,6 +1,6 @@
 import { cutText, type DecreeOutcome, decreeJson, decreeJsonText, rowOfStep } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import { hasFailed } from '../store/store.js'
+import { hasFailed } from '../store/store.ts'
 
 /** How many decrees are kept. */
 const COUNT = 16

@@ -4,12 +4,12 @@ import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Birth, LegislatorCore } from '@paxon/synod'
 import { ParliamentError, type PeerHello } from '@paxon/wire'
-import type { AgreedPast } from './agreed-past.js'
-import { type Digest, digestText } from './digest-comparison.js'
-import type { DigestFile } from './digest-file.js'
-import type { LawKeeper } from './law-keeper.js'
-import { errorOf } from './restore-law.js'
-import { tally } from './tally.js'
+import type { AgreedPast } from './agreed-past.ts'
+import { type Digest, digestText } from './digest-comparison.ts'
+import type { DigestFile } from './digest-file.ts'
+import type { LawKeeper } from './law-keeper.ts'
+import { errorOf } from './restore-law.ts'
+import { tally } from './tally.ts'
 
 /** A larger state gets no checksum, since computing it blocks the priest. */
 const STATE_BYTES_MAX = 4 * 1024 * 1024

@@ -2,8 +2,8 @@ import type { DecreeOutcome } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
-import type { LawGuard } from './law-guard.js'
-import { errorOf, type RestoreOptions, restoreLaw } from './restore-law.js'
+import type { LawGuard } from './law-guard.ts'
+import { errorOf, type RestoreOptions, restoreLaw } from './restore-law.ts'
 
 /** A law, with everything needed to rebuild it. */
 export interface LawParts extends Omit<RestoreOptions, 'upTo' | 'isWanted' | 'onRead'> {

@@ -1,7 +1,7 @@
 import { type LawExecutor, NewerLevelError } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import type { Log } from '../logging/log.js'
+import type { Log } from '../logging/log.ts'
 
 /**
  * The ledger's first decrees were truncated, and none of its snapshots is readable. The priest must fetch one from a

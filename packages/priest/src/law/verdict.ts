@@ -1,5 +1,5 @@
 import type { LawState } from '@paxon/wire'
-import type { Halt } from './law-guard.js'
+import type { Halt } from './law-guard.ts'
 
 /** What a priest knows of its own law. `LawKeeper.facts` gathers it. */
 export interface LawFacts {

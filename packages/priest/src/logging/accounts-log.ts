@@ -1,5 +1,5 @@
 import { type Account, type Accounts, narrows } from '@paxon/law'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** Logs the account changes that a decree has made. Salts are not logged. */
 export function logAccounts(log: Log, decree: number, before: Accounts, now: Accounts): void {

@@ -1,8 +1,8 @@
 import { LogLimit } from '@paxon/messenger'
 import type { LegislatorCore, Name } from '@paxon/synod'
-import type { Absence, RollCall } from '../attendance.js'
-import type { Times } from '../scaled-timeouts.js'
-import type { Log } from './log.js'
+import type { Absence, RollCall } from '../attendance.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import type { Log } from './log.ts'
 
 /** Rate limit for lines about one peer: a burst of this many, then one per `PAUSE_MS`. */
 const LINES_AT_ONCE = 8

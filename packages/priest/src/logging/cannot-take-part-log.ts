@@ -1,9 +1,9 @@
 import { type AskAnswer, type Effects, type Event, type LegislatorCore, type Name, whyText } from '@paxon/synod'
 import { ROUND_TRIP_MS_MAX } from '@paxon/wire'
-import type { RollCall } from '../attendance.js'
-import type { Times } from '../scaled-timeouts.js'
-import { ABSENCES, countFields } from './attendance-log.js'
-import type { Log } from './log.js'
+import type { RollCall } from '../attendance.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import { ABSENCES, countFields } from './attendance-log.ts'
+import type { Log } from './log.ts'
 
 /** How often the warning is repeated while its cause lasts, ms. */
 const AGAIN_MS = 10_000

@@ -1,5 +1,5 @@
 import { type ClientRow, clientLabel, type PriestClients, sizeText } from '@paxon/wire'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** Logs the busiest clients when a priest refuses or delays requests because of load. */
 export function logBusiestClients(log: Log, how: 'refuses' | 'delays', { clients, recentMs }: PriestClients): void {

@@ -1,5 +1,5 @@
 import { ballotText, type Effects, type Tag } from '@paxon/synod'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** At level `debug`: logs what happens to each decree, by its number. The content of a decree is never logged. */
 export class DecreeDebugLog {

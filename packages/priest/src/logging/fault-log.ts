@@ -1,5 +1,5 @@
 import { type Clock, type Fault, LogLimit } from '@paxon/messenger'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** The shortest time between two lines of one kind, ms. */
 export const FAULT_PAUSE_MS = 10_000

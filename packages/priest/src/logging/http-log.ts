@@ -1,6 +1,6 @@
 import { type Clock, LogLimit } from '@paxon/messenger'
-import type { HttpHost } from '../http-host.js'
-import type { Log } from './log.js'
+import type { HttpHost } from '../http-host.ts'
+import type { Log } from './log.ts'
 
 /** Anybody can trigger these lines, so they are limited to a burst of this many, then one per `PAUSE_MS`. */
 const AT_ONCE = 10

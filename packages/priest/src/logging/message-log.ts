@@ -1,5 +1,5 @@
 import { ballotText, type Effects, type Event, lastOf, type Message, numbersText } from '@paxon/synod'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /**
  * Logs, at level `debug`, each Paxos message that a step of the core receives or sends, including refusals and a

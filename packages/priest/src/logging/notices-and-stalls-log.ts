@@ -18,7 +18,7 @@ import {
   whyText,
 } from '@paxon/synod'
 import { quoted, STORE_WARN_PERCENT } from '@paxon/wire'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 const CAUGHT_UP_PAUSE_MS = 3_000
 

@@ -17,8 +17,8 @@ import {
   sameBallot,
   type Voted,
 } from '@paxon/synod'
-import type { Attendance } from '../attendance.js'
-import type { Log } from './log.js'
+import type { Attendance } from '../attendance.ts'
+import type { Log } from './log.ts'
 
 /**
  * Rate limit for lines about single decrees: a burst of this many, then one per `PAUSE_MS`. Beyond that, decrees are

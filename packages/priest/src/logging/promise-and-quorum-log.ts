@@ -15,7 +15,7 @@ import {
   type Run,
   sameBallot,
 } from '@paxon/synod'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** The most ranges of decrees that one log line lists. */
 const RUNS_MAX = 8

@@ -1,13 +1,13 @@
 import type { Effects, Event, LegislatorCore } from '@paxon/synod'
-import type { Attendance } from '../attendance.js'
-import type { Times } from '../scaled-timeouts.js'
-import { AttendanceLog } from './attendance-log.js'
-import { ObstacleLog } from './cannot-take-part-log.js'
-import { DecreeDebugLog } from './decree-debug-log.js'
-import type { Log } from './log.js'
-import { logMessages } from './message-log.js'
-import { PassedLog } from './passed-log.js'
-import { ElectionLog } from './promise-and-quorum-log.js'
+import type { Attendance } from '../attendance.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import { AttendanceLog } from './attendance-log.ts'
+import { ObstacleLog } from './cannot-take-part-log.ts'
+import { DecreeDebugLog } from './decree-debug-log.ts'
+import type { Log } from './log.ts'
+import { logMessages } from './message-log.ts'
+import { PassedLog } from './passed-log.ts'
+import { ElectionLog } from './promise-and-quorum-log.ts'
 
 /**
  * How often attendance is checked while all are present and there is a president, ms. This spares an idle priest work.

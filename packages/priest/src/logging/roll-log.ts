@@ -1,6 +1,6 @@
 import type { Name } from '@paxon/synod'
 import type { RollState } from '@paxon/wire'
-import type { Log } from './log.js'
+import type { Log } from './log.ts'
 
 /** Logs how the roll has changed between two states. Readmissions are logged elsewhere. */
 export function logRoll(log: Log, me: Name, before: RollState, now: RollState): void {

@@ -7,7 +7,7 @@ import {
   type Run,
   type VoteRun,
 } from '@paxon/synod'
-import type { DecreeTexts } from './decree-texts.js'
+import type { DecreeTexts } from './decree-texts.ts'
 
 /** The messages that get their own line in the messagebook. */
 export type RecordedMessage = Extract<

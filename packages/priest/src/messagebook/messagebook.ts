@@ -19,10 +19,10 @@ import {
   sameBallot,
   type VoteRun,
 } from '@paxon/synod'
-import type { Log } from '../logging/log.js'
-import type { PriestOptions } from '../priest-options.js'
-import { type BookFile, openBookFile } from './book-file.js'
-import { type BookForm, DecreeTexts } from './decree-texts.js'
+import type { Log } from '../logging/log.ts'
+import type { PriestOptions } from '../priest-options.ts'
+import { type BookFile, openBookFile } from './book-file.ts'
+import { type BookForm, DecreeTexts } from './decree-texts.ts'
 import {
   bytesOf,
   fieldsOf,
@@ -31,8 +31,8 @@ import {
   type Part,
   type PassedDecrees,
   type RecordedMessage,
-} from './lines.js'
-import { DecreesBegun, PendingVotes } from './passed-decrees.js'
+} from './lines.ts'
+import { DecreesBegun, PendingVotes } from './passed-decrees.ts'
 
 const BOOK_FILE = 'messagebook.jsonl'
 

@@ -8,7 +8,7 @@ import {
   isAccountLimit,
   type ParliamentError,
 } from '@paxon/wire'
-import { TeamCounts } from './team-counts.js'
+import { TeamCounts } from './team-counts.ts'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
 

@@ -1,4 +1,4 @@
-import type { Durations } from './counts.js'
+import type { Durations } from './counts.ts'
 
 // The Prometheus text format. Our metric names and help texts need no escaping.
 

@@ -1,10 +1,10 @@
 import { reachesInto } from '@paxon/law'
 import type { Clock, HttpAnswer } from '@paxon/messenger'
 import { fullestPrefixes, isChangeWaiting, type PriestStatus } from '@paxon/wire'
-import type { HttpCounts } from '../http-host.js'
-import type { Member } from '../member.js'
-import type { Health } from '../status-and-ready.js'
-import type { Counts } from './counts.js'
+import type { HttpCounts } from '../http-host.ts'
+import type { Member } from '../member.ts'
+import type { Health } from '../status-and-ready.ts'
+import type { Counts } from './counts.ts'
 import {
   CONTENT_TYPE,
   counter,
@@ -15,9 +15,9 @@ import {
   type Metric,
   type Series,
   textOf,
-} from './exposition.js'
-import { processMetrics } from './process-metrics.js'
-import type { TeamCount } from './team-counts.js'
+} from './exposition.ts'
+import { processMetrics } from './process-metrics.ts'
+import type { TeamCount } from './team-counts.ts'
 
 export interface MetricsFacts {
   readonly status: PriestStatus

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8'
-import { counter, gauge, type Metric } from './exposition.js'
+import { counter, gauge, type Metric } from './exposition.ts'
 
 /** Event loop lag in ms, measured by a callback that the previous scrape scheduled. */
 let loopLagMs = 0

@@ -1,6 +1,6 @@
 import { type Ballot, ballotJson, sameBallot } from '@paxon/synod'
 import { type PriestSamples, SAMPLE_MS, SAMPLED_MS, type Sample, type View } from '@paxon/wire'
-import type { Counts } from './counts.js'
+import type { Counts } from './counts.ts'
 
 const SAMPLES_MAX = SAMPLED_MS / SAMPLE_MS
 /** How many entries of `views` are kept. One is added whenever the president or the set of absent priests changes. */

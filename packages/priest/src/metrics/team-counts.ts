@@ -1,7 +1,7 @@
 import type { Accounts } from '@paxon/law'
 import { type CitizenReply, isAccountLimit } from '@paxon/wire'
-import { isStoreRefusal } from '../requests/client-record.js'
-import type { PendingRequest } from '../requests/request.js'
+import { isStoreRefusal } from '../requests/client-record.ts'
+import type { PendingRequest } from '../requests/request.ts'
 
 export interface TeamCount {
   /** Writes applied by the law, including those whose condition failed. */

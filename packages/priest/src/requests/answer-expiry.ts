@@ -1,6 +1,6 @@
 import type { LawExecutor } from '@paxon/law'
 import type { LegislatorCore } from '@paxon/synod'
-import type { OwnDecrees, Proposer } from '../own-decrees.js'
+import type { OwnDecrees, Proposer } from '../own-decrees.ts'
 
 /** How long an unacknowledged answer is kept. No call has a longer deadline, so no retry can still need it. */
 const ANSWERS_KEPT_MS = 3_600_000

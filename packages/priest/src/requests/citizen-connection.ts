@@ -8,12 +8,12 @@ import {
   decodeRequests,
   encodeReplies,
 } from '@paxon/wire'
-import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
-import type { Requester } from '../requester.js'
-import type { Rights } from '../rights/rights.js'
-import type { Watcher } from '../store/watch-kinds.js'
-import type { ClientRecord } from './client-record.js'
-import { splitIntoFrames } from './request.js'
+import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.ts'
+import type { Requester } from '../requester.ts'
+import type { Rights } from '../rights/rights.ts'
+import type { Watcher } from '../store/watch-kinds.ts'
+import type { ClientRecord } from './client-record.ts'
+import { splitIntoFrames } from './request.ts'
 
 export interface CitizenHandlers {
   /** @returns why the connection must be closed; null to accept the citizen */

@@ -23,7 +23,7 @@ import {
   sumOfCounts,
   utf8,
 } from '@paxon/wire'
-import { isEmptyQuestion, type Request } from '../rights/rules.js'
+import { isEmptyQuestion, type Request } from '../rights/rules.ts'
 
 /** Callbacks from a record to `Clients`, the list of all clients. */
 export interface RecordKeeper {

@@ -12,8 +12,8 @@ import {
   type PriestClients,
   withoutPort,
 } from '@paxon/wire'
-import { OlderSecrets } from '../rights/older-secrets.js'
-import { ClientRecord, type RecordKeeper } from './client-record.js'
+import { OlderSecrets } from '../rights/older-secrets.ts'
+import { ClientRecord, type RecordKeeper } from './client-record.ts'
 
 /** "Recent" counts cover the current period and the previous one. */
 const PERIOD_MS = 30_000

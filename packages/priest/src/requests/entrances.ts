@@ -1,7 +1,7 @@
 import type { Door } from '@paxon/messenger'
-import type { Access } from '../rights/access.js'
-import type { CitizensDoor } from './citizens-door.js'
-import type { Here } from './in-process.js'
+import type { Access } from '../rights/access.ts'
+import type { CitizensDoor } from './citizens-door.ts'
+import type { Here } from './in-process.ts'
 
 type Open = (door: Door) => Here & { close(): void }
 

@@ -1,5 +1,5 @@
 import { type Access, readOperation, rowOfOperation } from '@paxon/law'
-import type { PendingRequest } from './request.js'
+import type { PendingRequest } from './request.ts'
 
 /** A key, or the prefix of keys, that a write depends on or changes. */
 export type KeyAccess = Extract<Access, { readonly name: string }>

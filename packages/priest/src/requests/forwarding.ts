@@ -16,10 +16,10 @@ import {
   OWNED_REQUESTS,
   type RequestCarrier,
   STAMPED_REQUESTS,
-} from '../carrier.js'
-import { READS_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
-import type { Requester } from '../requester.js'
-import { type RequestMessage, splitIntoFrames } from './request.js'
+} from '../carrier.ts'
+import { READS_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.ts'
+import type { Requester } from '../requester.ts'
+import { type RequestMessage, splitIntoFrames } from './request.ts'
 
 /*
  * Header size of a forwarded message. A follower forwards its citizens' requests to the president, which sends the

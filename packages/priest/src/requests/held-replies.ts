@@ -1,9 +1,9 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { explained } from '../law/verdict.js'
-import { tooManyWaiting } from '../request-limits.js'
-import type { OpenRequests, RequestOptions } from './open-requests.js'
-import { becomesDecree, outcomeUnknown, type PendingRequest } from './request.js'
+import { explained } from '../law/verdict.ts'
+import { tooManyWaiting } from '../request-limits.ts'
+import type { OpenRequests, RequestOptions } from './open-requests.ts'
+import { becomesDecree, outcomeUnknown, type PendingRequest } from './request.ts'
 
 interface Held {
   readonly request: PendingRequest

@@ -1,5 +1,5 @@
 import { type Clock, type Door, MemoryHub, MemoryNetwork, type Network } from '@paxon/messenger'
-import { SENDING_MS_MAX } from '../scheduler.js'
+import { SENDING_MS_MAX } from '../scheduler.ts'
 
 /** How a citizen in the same process reaches a priest, without a socket or authentication. */
 export interface Here {

@@ -1,11 +1,11 @@
 import { UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { encodeTurnWaiting, type TurnRequest } from '@paxon/wire'
-import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX, PARKED_MAX, TURNS_MAX } from '../request-limits.js'
-import { mayBeRelease } from '../store/lease-rights.js'
-import { Footprint, isPrefix, keyAccessesOf } from './footprint.js'
-import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
-import type { PendingRequest } from './request.js'
+import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX, PARKED_MAX, TURNS_MAX } from '../request-limits.ts'
+import { mayBeRelease } from '../store/lease-rights.ts'
+import { Footprint, isPrefix, keyAccessesOf } from './footprint.ts'
+import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.ts'
+import type { PendingRequest } from './request.ts'
 
 /**
  * A session that asks for no turn, such as a loop around `cas`, loses against every turn. After this many losses it

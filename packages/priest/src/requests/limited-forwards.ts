@@ -1,8 +1,8 @@
 import type { CitizenReply } from '@paxon/wire'
-import { LIMITED_PART, LimitedRoom } from '../rights/limited-room.js'
-import { mayBeRelease } from '../store/lease-rights.js'
-import type { OpenRequests, RequestOptions } from './open-requests.js'
-import { type PendingRequest, voids } from './request.js'
+import { LIMITED_PART, LimitedRoom } from '../rights/limited-room.ts'
+import { mayBeRelease } from '../store/lease-rights.ts'
+import type { OpenRequests, RequestOptions } from './open-requests.ts'
+import { type PendingRequest, voids } from './request.ts'
 
 /** An account counts as rate-limited for this many ms after the president has refused one of its writes. */
 const LIMITED_MS = 1_000

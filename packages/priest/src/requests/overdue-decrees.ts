@@ -1,5 +1,5 @@
 import type { Decree, Tag } from '@paxon/synod'
-import { type PendingRequest, voids } from './request.js'
+import { type PendingRequest, voids } from './request.ts'
 
 interface OverdueDecree {
   readonly tag: Tag

@@ -1,8 +1,8 @@
-import { READS_BYTES_MAX } from '../request-limits.js'
-import type { Requester } from '../requester.js'
-import { hasUnread } from '../scheduler.js'
-import { type Life, uniqueNumbers } from './forwarding.js'
-import { type PendingRequest, turnAskedBy } from './request.js'
+import { READS_BYTES_MAX } from '../request-limits.ts'
+import type { Requester } from '../requester.ts'
+import { hasUnread } from '../scheduler.ts'
+import { type Life, uniqueNumbers } from './forwarding.ts'
+import { type PendingRequest, turnAskedBy } from './request.ts'
 
 /** Assumed sizes of a list page and of any other answer, until the citizen has received one. */
 const FIRST_PAGE_BYTES = 512 * 1024

@@ -2,13 +2,13 @@ import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer, encodeTurnGranted, utf8 } from '@paxon/wire'
-import { repliesUnread, tooLate } from '../request-limits.js'
-import { staleStamp } from '../rights/account-limits.js'
-import { isEmptyQuestion } from '../rights/rules.js'
-import { hasUnread } from '../scheduler.js'
-import type { HeldReplies } from './held-replies.js'
-import type { KeyTurns } from './key-turns.js'
-import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
+import { repliesUnread, tooLate } from '../request-limits.ts'
+import { staleStamp } from '../rights/account-limits.ts'
+import { isEmptyQuestion } from '../rights/rules.ts'
+import { hasUnread } from '../scheduler.ts'
+import type { HeldReplies } from './held-replies.ts'
+import type { KeyTurns } from './key-turns.ts'
+import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.ts'
 import {
   becomesDecree,
   isLocalInquiry,
@@ -20,7 +20,7 @@ import {
   parliamentWentBack,
   stateGone,
   turnAskedBy,
-} from './request.js'
+} from './request.ts'
 
 /**
  * With at least this many watchers, their periodic reads are batched for `GATHERING_MS` to share one heartbeat round.

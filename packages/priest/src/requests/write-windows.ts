@@ -1,5 +1,5 @@
-import type { Client } from '../scheduler.js'
-import { becomesDecree, type PendingRequest } from './request.js'
+import type { Client } from '../scheduler.ts'
+import { becomesDecree, type PendingRequest } from './request.ts'
 
 /**
  * How many bytes of writes a client may have in flight while other clients read. This holds for write latencies up to

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto'
 import { Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import type { AcceptedSecret, Keyring } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { Rights } from './rights.js'
-import { type BodyRule, toDefinedLawBody } from './rules.js'
-import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.js'
+import { Rights } from './rights.ts'
+import { type BodyRule, toDefinedLawBody } from './rules.ts'
+import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.ts'
 
 /**
  * The secrets that a priest accepts and the rights that each grants. All endpoints consult it, and it may change at any

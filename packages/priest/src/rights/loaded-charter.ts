@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import type { MainSecret, TlsNetwork } from '@paxon/messenger'
 import { type CharterFile, type CharterUse, type LoadedCharter, programOf } from '@paxon/wire'
-import type { ClientRecord } from '../requests/client-record.js'
-import type { Access } from './access.js'
+import type { ClientRecord } from '../requests/client-record.ts'
+import type { Access } from './access.ts'
 
 // Tells a caller with the main secret which secrets and certificates this priest has loaded, and which clients use
 // them.

@@ -9,7 +9,7 @@ import {
 } from '@paxon/law'
 import { type OtherSecret, type Secret, secretText, secretWeakness } from '@paxon/messenger'
 import { nearestName, ParliamentError, quoted } from '@paxon/wire'
-import { Rights } from './rights.js'
+import { Rights } from './rights.ts'
 
 /** All secrets that a priest knows. docs/operations/SECURITY.md explains them. */
 export interface Secrets {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { type AcceptedSecret, HTTP_DOOR, hexOf } from '@paxon/messenger'
-import type { Bearer } from '../http-host.js'
-import type { Access } from './access.js'
+import type { Bearer } from '../http-host.ts'
+import type { Access } from './access.ts'
 
 /** If the priest has no secret, a caller without a token has all rights and is never revoked. */
 const ANYBODY: Bearer = { entry: null, hold: () => () => {} }

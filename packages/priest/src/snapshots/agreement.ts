@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from '@paxon/ledger'
 import type { Birth, Seat } from '@paxon/synod'
-import { keepLatest, type Tally, tally } from '../law/tally.js'
+import { keepLatest, type Tally, tally } from '../law/tally.ts'
 
 /**
  * Tracks the peers' snapshots. A snapshot is agreed, and usable, only once a majority of the roll has the same bytes.

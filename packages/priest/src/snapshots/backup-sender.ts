@@ -2,9 +2,9 @@ import { type BackupHead, backupStart, type Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, ParliamentError } from '@paxon/wire'
-import { repliesUnread } from '../request-limits.js'
-import { errorReply, type Requester } from '../requester.js'
-import { PIECE_BYTES_MAX } from './snapshot-messages.js'
+import { repliesUnread } from '../request-limits.ts'
+import { errorReply, type Requester } from '../requester.ts'
+import { PIECE_BYTES_MAX } from './snapshot-messages.ts'
 
 export interface BackupSenderOptions {
   readonly me: Name

@@ -1,6 +1,6 @@
 import type { Birth } from '@paxon/synod'
-import type { Log } from '../logging/log.js'
-import { type Held, startsIn } from './snapshot-messages.js'
+import type { Log } from '../logging/log.ts'
+import { type Held, startsIn } from './snapshot-messages.ts'
 
 /** Default of the option `history`: the minimum bytes of old decrees that a ledger retains. */
 export const HISTORY_BYTES = 64 * 1024 * 1024

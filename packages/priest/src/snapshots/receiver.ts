@@ -2,9 +2,9 @@ import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { isArriving, type Name, type TransitOf } from '@paxon/synod'
 import { messageOf } from '@paxon/wire'
-import type { Log } from '../logging/log.js'
-import type { Times } from '../scaled-timeouts.js'
-import { type Held, type Piece, type PieceWanted, startsIn } from './snapshot-messages.js'
+import type { Log } from '../logging/log.ts'
+import type { Times } from '../scaled-timeouts.ts'
+import { type Held, type Piece, type PieceWanted, startsIn } from './snapshot-messages.ts'
 
 export interface SnapshotReceiverOptions {
   readonly store: SnapshotStore

@@ -1,8 +1,8 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { messageOf } from '@paxon/wire'
-import type { Log } from '../logging/log.js'
-import { type CopiedStore, SnapshotPieces } from './pieces.js'
+import type { Log } from '../logging/log.ts'
+import { type CopiedStore, SnapshotPieces } from './pieces.ts'
 
 interface Snapshot {
   readonly number: number

@@ -1,7 +1,7 @@
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { isOnItsWay, type Name, type TransitOf } from '@paxon/synod'
-import { PIECE_BYTES_MAX, type PieceWanted, type SnapshotPart } from './snapshot-messages.js'
+import { PIECE_BYTES_MAX, type PieceWanted, type SnapshotPart } from './snapshot-messages.ts'
 
 export interface SnapshotSenderOptions {
   readonly ledger: Pick<Ledger, 'snapshots'>

@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from '@paxon/ledger'
 import { BadFrame } from '@paxon/wire'
-import { SNAPSHOTS } from '../carrier.js'
+import { SNAPSHOTS } from '../carrier.ts'
 
 /*
  * The messages about snapshots between priests. The messenger carries them as opaque parts, like digests

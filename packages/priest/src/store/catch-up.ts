@@ -1,8 +1,8 @@
 import type { Clock } from '@paxon/messenger'
-import { FairQueue, type Scheduler } from '../scheduler.js'
-import type { ChangeHistory, Stretch } from './change-history.js'
-import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.js'
-import { hasRoom, isCongested, isReading, send, type Watch, type Watcher, wantsEachChange } from './watch-kinds.js'
+import { FairQueue, type Scheduler } from '../scheduler.ts'
+import type { ChangeHistory, Stretch } from './change-history.ts'
+import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.ts'
+import { hasRoom, isCongested, isReading, send, type Watch, type Watcher, wantsEachChange } from './watch-kinds.ts'
 
 export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>

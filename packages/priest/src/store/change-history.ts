@@ -11,9 +11,9 @@ import {
 } from '@paxon/law'
 import { isTemporaryError, type Ledger, type NotedLaw, type SnapshotStore } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
-import type { FaultLog } from '../logging/fault-log.js'
-import type { Log } from '../logging/log.js'
-import { FirstDate } from './first-date.js'
+import type { FaultLog } from '../logging/fault-log.ts'
+import type { Log } from '../logging/log.ts'
+import { FirstDate } from './first-date.ts'
 
 /** The key changes made by the decrees in (`after`, `to`]. Decrees that changed no key are omitted. */
 export interface Stretch {

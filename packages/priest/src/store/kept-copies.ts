@@ -1,6 +1,6 @@
 import { hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { isEmptyQuestion } from '../rights/rules.js'
+import { isEmptyQuestion } from '../rights/rules.ts'
 
 /** A copy is kept for this many ms after its last use. */
 export const COPY_MS = 60_000

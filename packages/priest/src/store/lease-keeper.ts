@@ -2,9 +2,9 @@ import { EXPIRED_MAX, isRenewal, type KeyValueLaw, readQuestion } from '@paxon/l
 import type { Clock } from '@paxon/messenger'
 import { type Ballot, sameBallot } from '@paxon/synod'
 import { type Level, ParliamentError } from '@paxon/wire'
-import type { LawKeeper } from '../law/law-keeper.js'
-import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
-import { LeaseTimes } from './lease-times.js'
+import type { LawKeeper } from '../law/law-keeper.ts'
+import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.ts'
+import { LeaseTimes } from './lease-times.ts'
 
 /** The leases in the state of the law. */
 export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfinished'>

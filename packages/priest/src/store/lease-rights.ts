@@ -9,8 +9,8 @@ import {
   tagOf,
   withTag,
 } from '@paxon/law'
-import type { Rights } from '../rights/rights.js'
-import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
+import type { Rights } from '../rights/rights.ts'
+import { type BodyRule, toKeyValueBody } from '../rights/rules.ts'
 
 /*
  * A client can lose the right to a prefix while its lease still holds locks or keys there. That lease must not be

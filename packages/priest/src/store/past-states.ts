@@ -1,10 +1,10 @@
 import { isBefore, type SavedKey, SnapshotKeys } from '@paxon/law'
 import { isTemporaryError, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import { FairQueue, ROUND_BYTES, type Scheduler } from '../scheduler.js'
-import type { PastSource } from './change-history.js'
-import { concerns, encodeIn, nameIn } from './topics.js'
-import { hasRoom, type Lack, send, type Watch } from './watch-kinds.js'
+import { FairQueue, ROUND_BYTES, type Scheduler } from '../scheduler.ts'
+import type { PastSource } from './change-history.ts'
+import { concerns, encodeIn, nameIn } from './topics.ts'
+import { hasRoom, type Lack, send, type Watch } from './watch-kinds.ts'
 
 export interface PastStatesOptions extends PastSource {
   readonly clock: Clock

@@ -2,12 +2,12 @@ import { addressesFrom } from '@paxon/citizen'
 import { openLedger } from '@paxon/ledger'
 import { type Address, birthOf, nameOf } from '@paxon/synod'
 import { decodeHello, encodeHello, HELLO_BYTES_MAX, type PeerHello } from '@paxon/wire'
-import { type Host, type HostOptions, PORT } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
-import { TestPeer } from '../../../../testing/priest/test-peer.js'
-import { Priest, type PriestOptions } from '../../src/index.js'
-import { helloOf, KnownBatches } from '../../src/peer-hello.js'
+import { type Host, type HostOptions, PORT } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
+import { TestPeer } from '../../../../testing/priest/test-peer.ts'
+import { Priest, type PriestOptions } from '../../src/index.ts'
+import { helloOf, KnownBatches } from '../../src/peer-hello.ts'
 
 const MOVED = 4711
 

@@ -1,7 +1,7 @@
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 
 /** Checks that decrees pass: a citizen of this host opens a session. */
 const decrees = async (island: Island, host: Host): Promise<number> => {

@@ -1,7 +1,7 @@
 import { type CloseReason, type Connection, ManualClock, MemoryHub, MemoryNetwork } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, decodeGodMessage, encodeGodMessage, type GodHello, type GodMessage } from '@paxon/wire'
-import { GodLink } from '../../src/god/god-link.js'
+import { GodLink } from '../../src/god/god-link.ts'
 
 const HELLO: GodHello = {
   type: 'hello',

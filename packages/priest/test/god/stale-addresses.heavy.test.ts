@@ -1,8 +1,8 @@
 import type { Address } from '@paxon/synod'
-import { PORT } from '../../../../testing/priest/host.js'
-import { RollIsland, seatsOf } from '../../../../testing/priest/roll-island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
-import { TestPeer } from '../../../../testing/priest/test-peer.js'
+import { PORT } from '../../../../testing/priest/host.ts'
+import { RollIsland, seatsOf } from '../../../../testing/priest/roll-island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
+import { TestPeer } from '../../../../testing/priest/test-peer.ts'
 
 /** God tells of priests that are long gone, as the gods of earlier releases do. */
 

@@ -1,5 +1,5 @@
 import { nameOf } from '@paxon/synod'
-import { PeerAddressBook } from '../../src/god/address-book.js'
+import { PeerAddressBook } from '../../src/god/address-book.ts'
 
 test('a greeting has the addresses that are of use, and only the latest few of priests that are gone', () => {
   const at = (name: string) => ({ peer: `ws://${name}:1`, citizens: `ws://${name}:1` })

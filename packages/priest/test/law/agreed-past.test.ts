@@ -1,5 +1,5 @@
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
-import { AgreedPast } from '../../src/law/agreed-past.js'
+import { AgreedPast } from '../../src/law/agreed-past.ts'
 
 test.each([
   ['the same answers only lags', true],

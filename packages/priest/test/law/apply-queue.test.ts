@@ -1,6 +1,6 @@
 import { emptyDurableState, OLIVE_DAY } from '@paxon/synod'
-import { ApplyQueue } from '../../src/law/apply-queue.js'
-import { Bench } from '../loop-bench.js'
+import { ApplyQueue } from '../../src/law/apply-queue.ts'
+import { Bench } from '../loop-bench.ts'
 
 const MIB = 1024 * 1024
 

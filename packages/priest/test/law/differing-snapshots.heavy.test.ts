@@ -1,8 +1,8 @@
 import type { Law } from '@paxon/law'
 import { judgeHealth } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
 import Bank, { bytesOf, read } from '../../../../testing/law/bytes-bank.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Keeps 1 of each payment. Its answers are those of `Bank`, so only snapshots show the edit. */
 class Fee extends Bank {

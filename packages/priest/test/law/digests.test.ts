@@ -8,7 +8,7 @@ import {
   decodeDigests,
   digestText,
   encodeDigests,
-} from '../../src/law/digest-comparison.js'
+} from '../../src/law/digest-comparison.ts'
 
 const birth = (n: number) => birthOf(n.toString(16).padStart(16, '0'))
 const digest = (number: number, decrees: number, answers: number): Digest => ({

@@ -1,5 +1,5 @@
 import { deleteBody, KeyValueLaw, leaseBody, limitBody, putBody } from '@paxon/law'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const LIMIT = 2 ** 20
 const ENTRY_BYTES = 200

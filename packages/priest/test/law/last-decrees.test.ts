@@ -7,7 +7,7 @@ import {
   putBody,
   transactBody,
 } from '@paxon/law'
-import { LastDecrees } from '../../src/law/last-decrees.js'
+import { LastDecrees } from '../../src/law/last-decrees.ts'
 
 const DONE: DecreeOutcome = { kind: 'acknowledged' }
 const decreeOf = (body: Uint8Array) => encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body })

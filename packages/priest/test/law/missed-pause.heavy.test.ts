@@ -1,9 +1,9 @@
 import { defineLaw, KeyValueLaw, type Law, type State } from '@paxon/law'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
-import { Bank as Defined } from '../../../../testing/law/bank.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.ts'
+import { Bank as Defined } from '../../../../testing/law/bank.ts'
 import Bank, { bytesOf, read } from '../../../../testing/law/bytes-bank.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 // A restarted priest cannot know by itself whether the law was changed while it was down.
 

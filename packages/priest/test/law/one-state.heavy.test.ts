@@ -1,9 +1,9 @@
 import { buffer } from 'node:stream/consumers'
 import { defineLaw, KeyValueLaw, putBody, type State } from '@paxon/law'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
-import { Bank } from '../../../../testing/law/bank.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.ts'
+import { Bank } from '../../../../testing/law/bank.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 // In each of these schedules, one rule stands between a client and a wrong state. See docs/internals/LAWS.md.
 

@@ -1,11 +1,11 @@
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
 import { nameOf } from '@paxon/synod'
 import type { PeerHello } from '@paxon/wire'
-import { Island } from '../../../../testing/priest/island.js'
-import { helloOf } from '../../../../testing/wire/builders.js'
-import { DigestFile } from '../../src/law/digest-file.js'
-import { ReplayCheck } from '../../src/law/replay-check.js'
-import { type LawFacts, NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import { helloOf } from '../../../../testing/wire/builders.ts'
+import { DigestFile } from '../../src/law/digest-file.ts'
+import { ReplayCheck } from '../../src/law/replay-check.ts'
+import { type LawFacts, NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
 
 /** Alpha has replayed one decree, and is connected to beta, the other priest of its roll. */
 function replayed(loadedAt: number, facts: Partial<LawFacts> = {}) {

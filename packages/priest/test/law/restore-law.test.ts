@@ -1,7 +1,7 @@
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { SnapshotStore } from '@paxon/ledger'
-import { type RestoreOptions, restoreLaw } from '../../src/law/restore-law.js'
-import { silentLog } from '../../src/logging/log.js'
+import { type RestoreOptions, restoreLaw } from '../../src/law/restore-law.ts'
+import { silentLog } from '../../src/logging/log.ts'
 
 /** A law is restored from two pieces, and is wanted for so many of them. The ledger stays open, as in a rebuild. */
 function restoredWith(wantedPieces: number) {

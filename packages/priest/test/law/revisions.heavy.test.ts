@@ -1,8 +1,8 @@
 import { Citizen } from '@paxon/citizen'
 import { defineLaw, type State } from '@paxon/law'
-import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
-import { Bank } from '../../../../testing/law/bank.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.ts'
+import { Bank } from '../../../../testing/law/bank.ts'
 
 /** The rules of docs/internals/LAWS.md, "Revisions". */
 

@@ -1,4 +1,4 @@
-import { type LawFacts, NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
+import { type LawFacts, NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
 
 const FACTS: Record<string, Partial<LawFacts>> = {
   unproven: { isUnproven: true },

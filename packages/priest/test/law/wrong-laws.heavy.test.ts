@@ -1,11 +1,11 @@
 import { KeyValueLaw, type Law, putBody } from '@paxon/law'
 import { CLOSE } from '@paxon/wire'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { TestPeer } from '../../../../testing/priest/test-peer.js'
-import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.js'
-import { RequestTable } from '../../src/requests/request-table.js'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
+import { TestPeer } from '../../../../testing/priest/test-peer.ts'
+import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.ts'
+import { RequestTable } from '../../src/requests/request-table.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)

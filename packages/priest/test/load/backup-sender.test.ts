@@ -1,7 +1,7 @@
 import { LATEST_LEVEL, type Law } from '@paxon/law'
 import { BackupCheck, DISK_RESERVE_BYTES } from '@paxon/ledger'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 

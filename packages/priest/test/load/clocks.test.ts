@@ -1,7 +1,7 @@
 import { getQuestion, putBody, readGetAnswer } from '@paxon/law'
-import { drawer, type Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { drawer, type Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 

@@ -1,8 +1,8 @@
 import { putBody } from '@paxon/law'
-import { Island } from '../../../../testing/priest/island.js'
-import { CITIZEN_BYTES_MAX } from '../../src/request-limits.js'
-import type { RequestMessage } from '../../src/requests/request.js'
-import { BETA, Bench, petition, session, TestRequester } from '../requests/request-table-bench.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import { CITIZEN_BYTES_MAX } from '../../src/request-limits.ts'
+import type { RequestMessage } from '../../src/requests/request.ts'
+import { BETA, Bench, petition, session, TestRequester } from '../requests/request-table-bench.ts'
 
 const KIB = 1_024
 const MIB = 1_024 * KIB

@@ -1,7 +1,7 @@
 import { putBody } from '@paxon/law'
 import { type Identity, LegislatorCore, type Message } from '@paxon/synod'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 jest.setTimeout(120_000)
 

@@ -1,6 +1,6 @@
 import { EMPTY_QUESTION, KeyValueLaw, LATEST_LEVEL, listQuestion, lockQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
-import { COPIES_MAX, COPY_MS, KeptCopies } from '../../src/store/kept-copies.js'
+import { COPIES_MAX, COPY_MS, KeptCopies } from '../../src/store/kept-copies.ts'
 
 const COPIES_BYTES_MAX = 32 * 1024 * 1024
 const PAGE = listQuestion({ limit: 1 })

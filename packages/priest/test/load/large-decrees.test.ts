@@ -1,7 +1,7 @@
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** How many bytes a ledger keeps while far fewer decrees pass than the 2α that it keeps of small ones. */
 

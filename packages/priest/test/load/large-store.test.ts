@@ -1,11 +1,11 @@
 import { KeyValueLaw } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { PriestStatus } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { FUTILE_REPLAY } from '../../src/snapshots/history-copy.js'
-import { SnapshotSaver } from '../../src/snapshots/saver.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { FUTILE_REPLAY } from '../../src/snapshots/history-copy.ts'
+import { SnapshotSaver } from '../../src/snapshots/saver.ts'
 
 /** A store whose snapshots have many frames, with real priests in memory. */
 

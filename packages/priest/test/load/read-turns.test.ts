@@ -1,6 +1,6 @@
 import { EMPTY_QUESTION, encodeEnvelope, getQuestion, putBody, renewQuestion } from '@paxon/law'
-import type { RequestMessage } from '../../src/requests/request.js'
-import { BETA, Bench, GAMMA, inquiry, PARLIAMENT, petition, TestRequester } from '../requests/request-table-bench.js'
+import type { RequestMessage } from '../../src/requests/request.ts'
+import { BETA, Bench, GAMMA, inquiry, PARLIAMENT, petition, TestRequester } from '../requests/request-table-bench.ts'
 
 const MIB = 1024 * 1024
 

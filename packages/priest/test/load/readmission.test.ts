@@ -1,7 +1,7 @@
 import { ALPHA_DEFAULT } from '@paxon/synod'
-import { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
+import { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 
 /** A citizen that always has eight requests for a session under way, and fails on any error. */
 function busy(island: Island, host: Host): { readonly go: () => void; readonly answered: () => number } {

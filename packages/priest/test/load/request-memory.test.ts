@@ -1,9 +1,9 @@
 import { decodeRequests, encodeRequests } from '@paxon/wire'
-import { bufferBytes, retainedBytes } from '../../../../testing/memory.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { decodeForwarded, encodeForwardedRequests, lifeOf } from '../../src/requests/forwarding.js'
-import { type PendingRequest, pendingRequest, type RequestMessage } from '../../src/requests/request.js'
-import { BETA, Bench, inquiry, petition, TestRequester } from '../requests/request-table-bench.js'
+import { bufferBytes, retainedBytes } from '../../../../testing/memory.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { decodeForwarded, encodeForwardedRequests, lifeOf } from '../../src/requests/forwarding.ts'
+import { type PendingRequest, pendingRequest, type RequestMessage } from '../../src/requests/request.ts'
+import { BETA, Bench, inquiry, petition, TestRequester } from '../requests/request-table-bench.ts'
 
 const MIB = 1024 * 1024
 const LEFT_MS = 3_600_000

@@ -1,7 +1,7 @@
 import { getQuestion, putBody } from '@paxon/law'
-import { drawer, type Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
+import { drawer, type Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const FIVE = [...THREE, 'delta', 'epsilon']

@@ -1,8 +1,8 @@
 import { KeyValueLaw, putBody } from '@paxon/law'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 
 /** The default of real parliaments: so many decrees may pass before the law has applied the first. */
 const ALPHA = 4_096

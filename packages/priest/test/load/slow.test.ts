@@ -1,8 +1,8 @@
 import { getQuestion, putBody } from '@paxon/law'
 import { CLOSE } from '@paxon/wire'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
 
 const MIB = 1024 * 1024
 const NAMES = ['alpha', 'beta', 'gamma'] as const

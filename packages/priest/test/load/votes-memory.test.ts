@@ -1,9 +1,9 @@
 import { encodeEnvelope } from '@paxon/law'
 import { openLedger } from '@paxon/ledger'
 import { birthOf } from '@paxon/synod'
-import { bufferBytes } from '../../../../testing/memory.js'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { bufferBytes } from '../../../../testing/memory.ts'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const MIB = 1024 * 1024
 const DECREES = Array.from({ length: 8 }, (_, i) =>

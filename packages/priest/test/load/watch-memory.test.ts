@@ -2,11 +2,11 @@ import { type Change, type KeyChange, KeyValueLaw, LATEST_LEVEL, listQuestion, p
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import type { CitizenReply, Topic } from '@paxon/wire'
-import { memoryInUse } from '../../../../testing/memory.js'
-import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
-import { Scheduler } from '../../src/scheduler.js'
-import type { Stretch } from '../../src/store/change-history.js'
-import { FAR_CITIZENS_MAX, Watches } from '../../src/store/watches.js'
+import { memoryInUse } from '../../../../testing/memory.ts'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
+import { Scheduler } from '../../src/scheduler.ts'
+import type { Stretch } from '../../src/store/change-history.ts'
+import { FAR_CITIZENS_MAX, Watches } from '../../src/store/watches.ts'
 
 const MIB = 2 ** 20
 const LARGE = 'x'.repeat(1_000_000)

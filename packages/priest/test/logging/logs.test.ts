@@ -1,11 +1,11 @@
 import { type Fault, ManualClock } from '@paxon/messenger'
 import { type Ballot, birthOf, nameOf, noEffects } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { Island } from '../../../../testing/priest/island.js'
-import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
-import { FaultLog } from '../../src/logging/fault-log.js'
-import { type Log, silentLog } from '../../src/logging/log.js'
-import { NoticeLog, PresidentLog, StallLog } from '../../src/logging/notices-and-stalls-log.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import { DecreeDebugLog } from '../../src/logging/decree-debug-log.ts'
+import { FaultLog } from '../../src/logging/fault-log.ts'
+import { type Log, silentLog } from '../../src/logging/log.ts'
+import { NoticeLog, PresidentLog, StallLog } from '../../src/logging/notices-and-stalls-log.ts'
 
 const lines: [Record<string, unknown>, string][] = []
 beforeEach(() => {

@@ -1,7 +1,7 @@
 import { casBody, deleteBody, lockBody, putBody } from '@paxon/law'
-import type { Host, LogLine } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { silentLog } from '../../src/index.js'
+import type { Host, LogLine } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { silentLog } from '../../src/index.ts'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const FIVE = [...THREE, 'delta', 'epsilon']

@@ -1,7 +1,7 @@
 import fs, { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openBookFile } from '../../src/messagebook/book-file.js'
+import { openBookFile } from '../../src/messagebook/book-file.ts'
 
 describe('the file of a messagebook', () => {
   let folder: string

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto'
 import { decreeJson, deleteBody, encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { type Decree, OLIVE_DAY, type Run } from '@paxon/synod'
 import * as fc from 'fast-check'
-import { DecreeTexts } from '../../src/messagebook/decree-texts.js'
-import { bytesOf, fieldsOf } from '../../src/messagebook/lines.js'
+import { DecreeTexts } from '../../src/messagebook/decree-texts.ts'
+import { bytesOf, fieldsOf } from '../../src/messagebook/lines.ts'
 
 const decreeOf = (body: Uint8Array): Decree =>
   encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 5, body })

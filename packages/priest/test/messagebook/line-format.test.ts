@@ -1,7 +1,7 @@
 import { encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { type Effects, emptyDurableState, type Identity, type Message } from '@paxon/synod'
-import { Messagebook } from '../../src/messagebook/messagebook.js'
-import { ALPHA, BALLOT, BETA } from '../loop-bench.js'
+import { Messagebook } from '../../src/messagebook/messagebook.ts'
+import { ALPHA, BALLOT, BETA } from '../loop-bench.ts'
 
 /**
  * Other programs read these lines, so that the names, types and order of fields are fixed. A field may be added, here

@@ -1,7 +1,7 @@
 import { encodeEnvelope, putBody } from '@paxon/law'
 import type { Message } from '@paxon/synod'
-import { Island } from '../../../../testing/priest/island.js'
-import { ALPHA, BALLOT, BETA, Bench } from '../loop-bench.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import { ALPHA, BALLOT, BETA, Bench } from '../loop-bench.ts'
 
 const PUT = encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 5, body: putBody('x', '3') })
 const PUT_JSON = { session: 1, seq: 1, acked: 0, time: 5, body: { op: 'put', key: 'x', value: '3' } }

@@ -2,8 +2,8 @@ import fs, { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DISK_WARN_BYTES } from '@paxon/wire'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'paxon-book-'))
 afterAll(() => rmSync(folder, { recursive: true }))

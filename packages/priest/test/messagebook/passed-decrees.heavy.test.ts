@@ -1,7 +1,7 @@
 import { type Ballot, type BeginBallot, type Decree, nameOf, RangeMap, type Run } from '@paxon/synod'
 import * as fc from 'fast-check'
-import { endsInTime } from '../../../../testing/cost.js'
-import { DecreesBegun, PendingVotes } from '../../src/messagebook/passed-decrees.js'
+import { endsInTime } from '../../../../testing/cost.ts'
+import { DecreesBegun, PendingVotes } from '../../src/messagebook/passed-decrees.ts'
 
 const BALLOT = { round: 1, by: { name: nameOf('alpha'), incarnation: 1 } }
 const [BETA, GAMMA] = [nameOf('beta'), nameOf('gamma')]

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
-import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.js'
-import { metricsPage } from '../../../../testing/internals.js'
-import { Authority } from '../../../../testing/messenger/authority.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { samplesOf } from '../../../../testing/scrape.js'
+import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
+import { metricsPage } from '../../../../testing/internals.ts'
+import { Authority } from '../../../../testing/messenger/authority.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { samplesOf } from '../../../../testing/scrape.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const scrape = async (host: Host) => samplesOf(await host.priest.metrics())

@@ -1,8 +1,8 @@
 import { parseBallot } from '@paxon/synod'
 import { decodeSamples, encodeSamples, SAMPLED_MS } from '@paxon/wire'
-import { memoryInUse } from '../../../../testing/memory.js'
-import { Counts } from '../../src/metrics/counts.js'
-import { Samples } from '../../src/metrics/samples.js'
+import { memoryInUse } from '../../../../testing/memory.ts'
+import { Counts } from '../../src/metrics/counts.ts'
+import { Samples } from '../../src/metrics/samples.ts'
 
 const NAMES = Array.from({ length: 31 }, (_, seat) => `priest-${seat}`)
 /** Numbers of this size take more memory than small ones. */

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { putBody } from '@paxon/law'
 import { utf8 } from '@paxon/wire'
-import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { samplesOf } from '../../../../testing/scrape.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { samplesOf } from '../../../../testing/scrape.ts'
 
 const OF_TEAMS = /^paxon_(team|quota)_/
 

@@ -3,22 +3,22 @@ import { ManualClock, MemoryNetwork } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { Island } from '../../../../testing/priest/island.js'
-import { Counts } from '../../src/metrics/counts.js'
-import type { Requester } from '../../src/requester.js'
-import { CitizenConnection } from '../../src/requests/citizen-connection.js'
-import { CitizensDoor, type Served } from '../../src/requests/citizens-door.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import { Counts } from '../../src/metrics/counts.ts'
+import type { Requester } from '../../src/requester.ts'
+import { CitizenConnection } from '../../src/requests/citizen-connection.ts'
+import { CitizensDoor, type Served } from '../../src/requests/citizens-door.ts'
 import {
   decodeForwarded,
   encodeForwardedReplies,
   encodeForwardedRequests,
   ForwardingPriest,
   lifeOf,
-} from '../../src/requests/forwarding.js'
-import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
-import { Access } from '../../src/rights/access.js'
-import { timesFor } from '../../src/scaled-timeouts.js'
-import { hasUnread } from '../../src/scheduler.js'
+} from '../../src/requests/forwarding.ts'
+import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.ts'
+import { Access } from '../../src/rights/access.ts'
+import { timesFor } from '../../src/scaled-timeouts.ts'
+import { hasUnread } from '../../src/scheduler.ts'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')

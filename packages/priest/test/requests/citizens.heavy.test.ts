@@ -1,8 +1,8 @@
 import { LawExecutor } from '@paxon/law'
 import { CLOSE, encodeFrame } from '@paxon/wire'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { TestPeer } from '../../../../testing/priest/test-peer.js'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
+import { TestPeer } from '../../../../testing/priest/test-peer.ts'
 
 const word = (text: string) => [new TextEncoder().encode(text)]
 

@@ -10,8 +10,8 @@ import {
   utf8,
   withClients,
 } from '@paxon/wire'
-import type { ClientRecord } from '../../src/requests/client-record.js'
-import { Clients, KNOWN_LEASES_MAX, LEFT_CLIENTS_MAX } from '../../src/requests/clients.js'
+import type { ClientRecord } from '../../src/requests/client-record.ts'
+import { Clients, KNOWN_LEASES_MAX, LEFT_CLIENTS_MAX } from '../../src/requests/clients.ts'
 
 /** The clients of a priest whose law has come to decree `applied`, and has the leases in `alive`. */
 function setUp(applied = 100) {

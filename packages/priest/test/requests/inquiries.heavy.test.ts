@@ -1,7 +1,7 @@
 import { Citizen, type InquiryOptions } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { LEVELS } from '@paxon/wire'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const GOATS = 'the sale of brown goats'
 

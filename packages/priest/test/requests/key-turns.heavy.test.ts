@@ -1,9 +1,9 @@
 import { attachedPut, attachedQuestion, attachedTransaction, EMPTY_QUESTION, endBody } from '@paxon/law'
 import { type CitizenReply, decodeTurnAnswer, type TurnRequest, textOf } from '@paxon/wire'
-import { settled } from '../../../../testing/citizen/citizen.js'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX } from '../../src/request-limits.js'
+import { settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX } from '../../src/request-limits.ts'
 
 /** Turns at keys, request by request. What they do for whole calls is in citizen/test/keys/contention.heavy.test.ts. */
 

@@ -1,5 +1,5 @@
 import type { Name } from '@paxon/synod'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /*
  * A president is refused and stands again, with two requests still in flight. Before it has promised its new ballot, it

@@ -1,5 +1,5 @@
 import { EMPTY_QUESTION } from '@paxon/law'
-import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT } from './request-table-bench.js'
+import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT } from './request-table-bench.ts'
 
 /** A follower with many watchers. */
 function setUp() {

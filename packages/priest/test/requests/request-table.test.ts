@@ -9,9 +9,9 @@ import {
 } from '@paxon/law'
 import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
-import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
-import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
-import { pendingRequest } from '../../src/requests/request.js'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
+import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX } from '../../src/request-limits.ts'
+import { pendingRequest } from '../../src/requests/request.ts'
 import {
   BETA,
   Bench,
@@ -22,7 +22,7 @@ import {
   petition,
   session,
   TestRequester,
-} from './request-table-bench.js'
+} from './request-table-bench.ts'
 
 test('a petition is proposed as soon as this priest presides, and answered when its decree is applied', () => {
   const bench = new Bench()

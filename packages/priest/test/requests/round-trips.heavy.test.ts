@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { Island } from '../../../../testing/priest/island.js'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** Of every link. Disks take no time. */
 const ROUND_TRIP_MS = 40

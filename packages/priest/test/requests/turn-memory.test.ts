@@ -1,5 +1,5 @@
 import { encodeEnvelope, getQuestion, putBody } from '@paxon/law'
-import { Bench, inquiry } from './request-table-bench.js'
+import { Bench, inquiry } from './request-table-bench.ts'
 
 /** Asks for a value of 200 kB 40 times in one turn. */
 function askedMuch(): Bench {

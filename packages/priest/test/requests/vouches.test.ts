@@ -1,6 +1,6 @@
 import { birthOf, nameOf } from '@paxon/synod'
-import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
-import { Bench, inquiry } from './request-table-bench.js'
+import { pendingRequest, type RequestMessage } from '../../src/requests/request.ts'
+import { Bench, inquiry } from './request-table-bench.ts'
 
 const BETA = { name: nameOf('beta'), incarnation: 1, birth: birthOf('00000000000000b1') }
 const ballot = (round: number) => ({ round, by: { name: BETA.name, incarnation: 1 } })

@@ -1,5 +1,5 @@
 import { EMPTY_QUESTION } from '@paxon/law'
-import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT, petition, TestRequester } from './request-table-bench.js'
+import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT, petition, TestRequester } from './request-table-bench.ts'
 
 /** 16 of these fill a window. */
 const BYTES = 8 * 1024 - 768 - 64

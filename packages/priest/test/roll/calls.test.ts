@@ -1,4 +1,4 @@
-import { RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
+import { RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.ts'
 
 describe('the answer to a wish is lost, and the citizen sends it again', () => {
   async function lostAnswer(wish: { add?: string[]; remove?: string[] }, before: string[] = []) {

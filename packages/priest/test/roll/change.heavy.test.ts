@@ -1,8 +1,8 @@
 import { decodeEnvelope } from '@paxon/law'
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import type { Message } from '@paxon/synod'
-import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
-import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
+import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.ts'
+import { TwistedLaw } from '../../../../testing/priest/twisted-law.ts'
 
 /** Each test plays the schedule that one rule of "Changing the roll" in docs/internals/PROTOCOL.md is there for. */
 

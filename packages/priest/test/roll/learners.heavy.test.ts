@@ -1,9 +1,9 @@
 import type { Citizen } from '@paxon/citizen'
 import type { Law } from '@paxon/law'
 import { CLOSE } from '@paxon/wire'
-import type { HostOptions } from '../../../../testing/priest/host.js'
-import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
-import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
+import type { HostOptions } from '../../../../testing/priest/host.ts'
+import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.ts'
+import { TwistedLaw } from '../../../../testing/priest/twisted-law.ts'
 
 /** A snapshot after 20 decrees, and no more history than has to be kept. */
 const OFTEN: HostOptions = { snapshotIntervals: { decrees: 20, bytes: 2 ** 30 }, history: 0, pageBytes: 8 * 1024 }

@@ -1,4 +1,4 @@
-import { RollIsland, watched } from '../../../../testing/priest/roll-island.js'
+import { RollIsland, watched } from '../../../../testing/priest/roll-island.ts'
 
 const TTL_MS = 2_000
 

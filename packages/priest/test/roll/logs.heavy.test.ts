@@ -1,6 +1,6 @@
-import type { Host } from '../../../../testing/priest/host.js'
-import { logged, RollIsland } from '../../../../testing/priest/roll-island.js'
-import { Member } from '../../src/member.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { logged, RollIsland } from '../../../../testing/priest/roll-island.ts'
+import { Member } from '../../src/member.ts'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

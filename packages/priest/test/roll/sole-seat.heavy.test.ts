@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { readBack, readLedger } from '@paxon/ledger'
-import type { Host } from '../../../../testing/priest/host.js'
-import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.ts'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const VALUE = 'paid-in-full'

@@ -1,5 +1,5 @@
-import { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 test('a priest whose machine has vanished, with its connections open, gets its vote back elsewhere', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

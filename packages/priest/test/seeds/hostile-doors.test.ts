@@ -10,12 +10,12 @@ import {
   type Storm,
   storm,
   WARM_UP,
-} from '../../../../testing/messenger/storm.js'
-import { drawer, PORT } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { sampled } from '../../../../testing/property-tests.js'
-import { joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
-import { HostileFrames, heapInUse } from '../../../../testing/wire/hostile-frames.js'
+} from '../../../../testing/messenger/storm.ts'
+import { drawer, PORT } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { sampled } from '../../../../testing/property-tests.ts'
+import { joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.ts'
+import { HostileFrames, heapInUse } from '../../../../testing/wire/hostile-frames.ts'
 
 jest.setTimeout(120_000)
 

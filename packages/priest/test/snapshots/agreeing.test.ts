@@ -1,11 +1,11 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, NOTHING_IN_TRANSIT, nameOf } from '@paxon/synod'
-import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
-import { silentLog } from '../../src/logging/log.js'
-import { timesFor } from '../../src/scaled-timeouts.js'
-import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.js'
-import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.js'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
+import { silentLog } from '../../src/logging/log.ts'
+import { timesFor } from '../../src/scaled-timeouts.ts'
+import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.ts'
+import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.ts'
 
 const seats = ['alpha', 'beta', 'gamma'].map((name, i) => ({
   name: nameOf(name),

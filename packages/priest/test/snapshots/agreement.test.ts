@@ -2,14 +2,14 @@ import type { SnapshotInfo } from '@paxon/ledger'
 import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import * as fc from 'fast-check'
-import type { Tally } from '../../src/law/tally.js'
-import { SnapshotAgreement } from '../../src/snapshots/agreement.js'
+import type { Tally } from '../../src/law/tally.ts'
+import { SnapshotAgreement } from '../../src/snapshots/agreement.ts'
 import {
   decodeSnapshotPart,
   encodeSnapshotPart,
   HELD_MAX,
   type SnapshotPart,
-} from '../../src/snapshots/snapshot-messages.js'
+} from '../../src/snapshots/snapshot-messages.ts'
 
 const birth = (n: number) => birthOf(n.toString(16).padStart(16, '0'))
 const rollOf = (size: number): Seat[] =>

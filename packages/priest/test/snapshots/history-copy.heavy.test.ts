@@ -1,7 +1,7 @@
 import type { WatchEvent } from '@paxon/citizen'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /** What becomes of the history when disks are replaced and priests are away, with real priests in memory. */
 

@@ -1,6 +1,6 @@
 import { birthOf } from '@paxon/synod'
-import { silentLog } from '../../src/logging/log.js'
-import { HistoryCopy } from '../../src/snapshots/history-copy.js'
+import { silentLog } from '../../src/logging/log.ts'
+import { HistoryCopy } from '../../src/snapshots/history-copy.ts'
 
 const MIB = 2 ** 20
 const OLDER = 50_000

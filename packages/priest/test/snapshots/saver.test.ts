@@ -1,7 +1,7 @@
 import type { SnapshotInfo, SnapshotStore } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
-import { silentLog } from '../../src/logging/log.js'
-import { SnapshotSaver } from '../../src/snapshots/saver.js'
+import { silentLog } from '../../src/logging/log.ts'
+import { SnapshotSaver } from '../../src/snapshots/saver.ts'
 
 /** How long each piece is written, ms. */
 const WRITE_MS = 12

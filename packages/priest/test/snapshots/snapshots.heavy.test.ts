@@ -1,9 +1,9 @@
 import { getQuestion, KeyValueLaw, LATEST_LEVEL, type Law, putBody, readGetAnswer } from '@paxon/law'
 import { DISK_RESERVE_BYTES, readLedger } from '@paxon/ledger'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { TestGod } from '../../../../testing/priest/test-god.js'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** A snapshot after 20 decrees, and no more history than has to be kept. */

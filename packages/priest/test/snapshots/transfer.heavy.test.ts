@@ -1,13 +1,13 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, type Name, NOTHING_IN_TRANSIT, nameOf } from '@paxon/synod'
-import { PIECE_BYTES } from '../../../../testing/internals.js'
-import { silentLog } from '../../src/logging/log.js'
-import { timesFor } from '../../src/scaled-timeouts.js'
-import { SnapshotReceiver } from '../../src/snapshots/receiver.js'
-import { SnapshotSender } from '../../src/snapshots/sender.js'
-import type { SnapshotPart } from '../../src/snapshots/snapshot-messages.js'
-import { simulatedLedger } from '../simulated-ledger.js'
+import { PIECE_BYTES } from '../../../../testing/internals.ts'
+import { silentLog } from '../../src/logging/log.ts'
+import { timesFor } from '../../src/scaled-timeouts.ts'
+import { SnapshotReceiver } from '../../src/snapshots/receiver.ts'
+import { SnapshotSender } from '../../src/snapshots/sender.ts'
+import type { SnapshotPart } from '../../src/snapshots/snapshot-messages.ts'
+import { simulatedLedger } from '../simulated-ledger.ts'
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'].map(nameOf) as [Name, Name, Name]
 const CONTENT = Uint8Array.from({ length: 5 * PIECE_BYTES + 7 }, (_, i) => i % 251)

@@ -1,7 +1,7 @@
 import { ManualClock } from '@paxon/messenger'
-import { Scheduler, TURN_MS } from '../../src/scheduler.js'
-import { CatchUp } from '../../src/store/catch-up.js'
-import type { Watch, Watcher } from '../../src/store/watch-kinds.js'
+import { Scheduler, TURN_MS } from '../../src/scheduler.ts'
+import { CatchUp } from '../../src/store/catch-up.ts'
+import type { Watch, Watcher } from '../../src/store/watch-kinds.ts'
 
 const LAST = 1_000
 const citizen = (): Watcher => ({ push: () => {}, unreadBytes: 0 })

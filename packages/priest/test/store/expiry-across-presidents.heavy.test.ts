@@ -1,6 +1,6 @@
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 /**
  * A write with a TTL from one president passes between two sweeps of another, whose clock is ahead.

@@ -1,10 +1,10 @@
 import { Citizen } from '@paxon/citizen'
 import { decodeEnvelope, encodeEnvelope, LawExecutor } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
-import { ParliamentTime } from '../../src/law/parliament-time.js'
-import { Sweeper } from '../../src/store/key-expiry-sweeper.js'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+import { ParliamentTime } from '../../src/law/parliament-time.ts'
+import { Sweeper } from '../../src/store/key-expiry-sweeper.ts'
 
 let island: Island
 let citizen: Citizen

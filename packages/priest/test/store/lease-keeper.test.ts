@@ -1,9 +1,9 @@
 import { decodeEnvelope, type Envelope, EXPIRED_MAX } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf } from '@paxon/synod'
-import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
-import { OwnDecrees } from '../../src/own-decrees.js'
-import { LeaseKeeper, type LeasesOfLaw } from '../../src/store/lease-keeper.js'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.ts'
+import { OwnDecrees } from '../../src/own-decrees.ts'
+import { LeaseKeeper, type LeasesOfLaw } from '../../src/store/lease-keeper.ts'
 
 const TTL_MS = 2_000
 /** How often turns end at most, as long as the process runs. */

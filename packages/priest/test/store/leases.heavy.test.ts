@@ -2,9 +2,9 @@ import { Citizen, type ParliamentError } from '@paxon/citizen'
 import { decodeEnvelope } from '@paxon/law'
 import { readLedger } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
-import { President } from '../../../../testing/internals.js'
-import type { Host } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { President } from '../../../../testing/internals.ts'
+import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const TTL_MS = 2_000
 const GOATS = 'the goats'

@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { Island } from '../../../../testing/priest/island.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 test('a watcher at a follower hears of a lone write as soon as the writer at the president does', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

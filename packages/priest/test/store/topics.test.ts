@@ -1,7 +1,7 @@
 import type { Change } from '@paxon/law'
 import type { Topic } from '@paxon/wire'
 import * as fc from 'fast-check'
-import { encodeChanges, TopicIndex } from '../../src/store/topics.js'
+import { encodeChanges, TopicIndex } from '../../src/store/topics.ts'
 
 const text = fc.constantFrom('a', 'ab', 'abc', 'b', 'ba', 'é', '😀', '😀a')
 const topic: fc.Arbitrary<Topic> = fc.oneof(

@@ -1,4 +1,4 @@
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 /** An account's secret and the key prefix it was used for. Once revoked, neither is granted again. */
 export interface UsedAccess {

@@ -1,6 +1,6 @@
 import { type Birth, type Decree, type Founding, legislatorText, sameDecree, sameIdentity } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 /**
  * Checks that each decree number has only one decree (the paper, section 2.1), across all ledgers, restarts and laws,

@@ -1,8 +1,8 @@
 import { LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { type Call, callText, type Reply } from '../world/history.js'
-import { readAddition, readJson, SimulatedLaw, tokenOfValue } from '../world/law.js'
+import type { Verdict } from '../outcome.ts'
+import { type Call, callText, type Reply } from '../world/history.ts'
+import { readAddition, readJson, SimulatedLaw, tokenOfValue } from '../world/law.ts'
 
 /** The state of a register or counter from decree `number` on. */
 interface State {

@@ -23,8 +23,8 @@ import {
   type Voted,
   type VoteRun,
 } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { RollModel } from './roll-model.js'
+import type { Verdict } from '../outcome.ts'
+import { RollModel } from './roll-model.ts'
 
 /**
  * Checks condition B1 (the paper, section 2.1) on all messages: each ballot belongs to one priest, and proposes one

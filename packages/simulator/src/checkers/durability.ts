@@ -11,7 +11,7 @@ import {
   parseBallot,
 } from '@paxon/synod'
 import { tryDecode } from '@paxon/wire'
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 /** The ballots, promises and votes that a priest has sent, and so must never forget. */
 interface Statements {

@@ -1,9 +1,9 @@
 import { decodeEnvelope, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import { CLOCK_RATES } from '../faults/plan.js'
-import type { Verdict } from '../outcome.js'
-import { readJson } from '../world/law.js'
-import { LIMITED } from './prefix-limits.js'
+import { CLOCK_RATES } from '../faults/plan.ts'
+import type { Verdict } from '../outcome.ts'
+import { readJson } from '../world/law.ts'
+import { LIMITED } from './prefix-limits.ts'
 
 /** A put of the value `id`, or an increment by `id`. The unique `id` links a decree to its call. */
 export interface Write {

@@ -1,5 +1,5 @@
 import type { PriestStatus } from '@paxon/wire'
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 /**
  * Checks that a priest that catches up does not needlessly skip change history (which watches replay). The priest

@@ -1,7 +1,7 @@
 import { decodeEnvelope, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { bodyOf, readJson } from '../world/law.js'
+import type { Verdict } from '../outcome.ts'
+import { bodyOf, readJson } from '../world/law.ts'
 
 /** A lease as its owner sees it. */
 export interface OwnLease {

@@ -1,4 +1,4 @@
-import type { Call, Reply, Wish } from '../world/history.js'
+import type { Call, Reply, Wish } from '../world/history.ts'
 
 export type Linearizable = 'yes' | 'no' | 'undecided'
 

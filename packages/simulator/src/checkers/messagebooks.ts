@@ -1,9 +1,9 @@
 import { bookOfTexts, Findings, type NamedBook, replay } from '@paxon/archive'
 import type { PriestOptions } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
-import type { Plan } from '../faults/plan.js'
-import type { Verdict } from '../outcome.js'
-import { Chance } from '../world/chance.js'
+import type { Plan } from '../faults/plan.ts'
+import type { Verdict } from '../outcome.ts'
+import { Chance } from '../world/chance.ts'
 
 /** Priests keep messagebooks (message traces) for one seed in eight. */
 const SHARE = 8

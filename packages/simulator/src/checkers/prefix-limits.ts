@@ -1,7 +1,7 @@
 import { COUNTERS_LEVEL, KeyValueLaw, LawExecutor, LOCK_QUOTAS_LEVEL } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { readJson } from '../world/law.js'
+import type { Verdict } from '../outcome.ts'
+import { readJson } from '../world/law.ts'
 
 /** The common prefix of all keys that `PrefixLimiter` programs use. */
 export const LIMITED = 'p/'

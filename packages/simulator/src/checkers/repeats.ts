@@ -1,6 +1,6 @@
 import { KeyValueLaw, LawExecutor, NO_ROOM_FOR_RECORD, REPEATED, readOnceRefusal, tagOf } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 /** A tagged write, which a `Repeater` has sent several times. */
 export interface RepeatedWrite {

@@ -9,8 +9,8 @@ import {
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
 import { type Answer, decodeSessionId } from '@paxon/wire'
-import type { Verdict } from '../outcome.js'
-import { type Exchange, idOf, type Timeline } from './timeline.js'
+import type { Verdict } from '../outcome.ts'
+import { type Exchange, idOf, type Timeline } from './timeline.ts'
 
 /**
  * Checks every reply of every priest against the decrees. The outcome of a call is not enough: a retry that succeeds

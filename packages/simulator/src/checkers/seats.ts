@@ -9,8 +9,8 @@ import {
   sameLegislator,
   type Voted,
 } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { majorityOf, namesText, type RollModel } from './roll-model.js'
+import type { Verdict } from '../outcome.ts'
+import { majorityOf, namesText, type RollModel } from './roll-model.ts'
 
 /** The votes that others have sent to the president of a ballot. */
 interface Poll {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { type Law, LawExecutor } from '@paxon/law'
 import type { SnapshotInfo } from '@paxon/ledger'
 import type { Decree, Founding } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
+import type { Verdict } from '../outcome.ts'
 
 interface AgreedSnapshot {
   readonly digest: string

@@ -14,10 +14,10 @@ import {
   TTL_BALLOT_LEVEL,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import { bodyOf, readJson, reportingKeyValueLaw } from '../world/law.js'
-import { difference, type Entry, mayGrant, permitsOf, StoreModel, shown } from './store-model.js'
-import { idOf, type Timeline } from './timeline.js'
+import type { Verdict } from '../outcome.ts'
+import { bodyOf, readJson, reportingKeyValueLaw } from '../world/law.ts'
+import { difference, type Entry, mayGrant, permitsOf, StoreModel, shown } from './store-model.ts'
+import { idOf, type Timeline } from './timeline.ts'
 
 /** The replay continues from its own snapshot this often, so that anything that a snapshot omits shows soon. */
 const RESTORE_EVERY = 23

@@ -1,6 +1,6 @@
 import { getQuestion, type KeyValueLaw } from '@paxon/law'
-import type { Verdict } from '../outcome.js'
-import { bodyOf, readJson } from '../world/law.js'
+import type { Verdict } from '../outcome.ts'
+import { bodyOf, readJson } from '../world/law.ts'
 
 /** Which of a run's two parliaments: the first, or the one that was restored or founded in its place. */
 export type Which = 'former' | 'new'

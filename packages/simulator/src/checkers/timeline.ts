@@ -2,9 +2,9 @@ import { decodeEnvelope, type Envelope, isRenewal, nameOfOperation, type RenewAn
 import type { Connection } from '@paxon/messenger'
 import type { Decree } from '@paxon/synod'
 import { BadFrame, type CitizenReply, type CitizenRequest, decodeReplies, decodeRequests } from '@paxon/wire'
-import { readJson } from '../world/law.js'
-import type { Tap } from '../world/process.js'
-import type { Scheduler } from '../world/scheduler.js'
+import { readJson } from '../world/law.ts'
+import type { Tap } from '../world/process.ts'
+import type { Scheduler } from '../world/scheduler.ts'
 
 export type Asked = Extract<CitizenRequest, { type: 'petition' | 'inquiry' | 'session' }>
 type Reply = Extract<CitizenReply, { type: 'answer' | 'error' }>

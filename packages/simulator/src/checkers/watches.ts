@@ -1,8 +1,8 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import type { Verdict } from '../outcome.js'
-import type { FaultyLaw, Stored } from '../world/faulty-law.js'
+import type { Verdict } from '../outcome.ts'
+import type { FaultyLaw, Stored } from '../world/faulty-law.ts'
 
 /** A range of indexes, without `to`. */
 export interface Span {

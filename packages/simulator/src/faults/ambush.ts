@@ -1,7 +1,7 @@
-import type { Moment } from '../checkers/timeline.js'
-import type { Chance } from '../world/chance.js'
-import type { PriestHost, World } from '../world/hosts.js'
-import type { DrillPlan, PRIEST_STRIKES, ProgramStrike, Strike } from './plan.js'
+import type { Moment } from '../checkers/timeline.ts'
+import type { Chance } from '../world/chance.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
+import type { DrillPlan, PRIEST_STRIKES, ProgramStrike, Strike } from './plan.ts'
 
 /*
  * A request spends a few milliseconds in each of its states, so a fault at a random time mostly meets an idle

@@ -1,6 +1,6 @@
 import { FIRST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { BOUNDS, TIMING } from '@paxon/synod'
-import { Chance, portable } from '../world/chance.js'
+import { Chance, portable } from '../world/chance.ts'
 import {
   type CitizenPlan,
   CLOCK_RATES,
@@ -18,7 +18,7 @@ import {
   type RivalPlan,
   SMALL_PAGE_BYTES,
   type WriterPlan,
-} from './plan.js'
+} from './plan.ts'
 
 export const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const SPARE_NAMES = ['zeta', 'eta', 'theta', 'iota']

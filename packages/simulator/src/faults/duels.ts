@@ -1,7 +1,7 @@
-import { Chance } from '../world/chance.js'
-import type { PriestHost, World } from '../world/hosts.js'
-import { drawLeases, drawRollChanges } from './draw-plan.js'
-import { type CitizenPlan, GOD, type Plan } from './plan.js'
+import { Chance } from '../world/chance.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
+import { drawLeases, drawRollChanges } from './draw-plan.ts'
+import { type CitizenPlan, GOD, type Plan } from './plan.ts'
 
 /*
  * Realistic faults cause about four ballots in a run, and hardly ever two that compete. Duels cause an election every

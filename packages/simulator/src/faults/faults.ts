@@ -1,11 +1,11 @@
 import { DISK_RESERVE_BYTES, readLedger } from '@paxon/ledger'
-import type { Chance } from '../world/chance.js'
-import type { GodHost } from '../world/god-host.js'
-import type { PriestHost, World } from '../world/hosts.js'
-import { Ambush, type AmbushSite } from './ambush.js'
-import { Duels } from './duels.js'
-import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.js'
-import type { DrillPlan, Fault, LastingFault } from './plan.js'
+import type { Chance } from '../world/chance.ts'
+import type { GodHost } from '../world/god-host.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
+import { Ambush, type AmbushSite } from './ambush.ts'
+import { Duels } from './duels.ts'
+import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.ts'
+import type { DrillPlan, Fault, LastingFault } from './plan.ts'
 
 /** The most disk operations that complete before a 'stop in a write' fault stops the disk. */
 const OPERATIONS_MAX = 6

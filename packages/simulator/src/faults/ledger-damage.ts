@@ -10,8 +10,8 @@ import {
 } from '@paxon/ledger'
 import type { Birth } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
-import type { Chance } from '../world/chance.js'
-import { type LiveDamage, SECTOR_BYTES } from './live-damage.js'
+import type { Chance } from '../world/chance.ts'
+import { type LiveDamage, SECTOR_BYTES } from './live-damage.ts'
 
 /**
  * A fault applied to a ledger since it was last opened. `return` restores a wiped ledger, undamaged, after a new

@@ -1,8 +1,8 @@
 import type { RollWish } from '@paxon/citizen'
-import { majorityOf, namesText } from '../checkers/roll-model.js'
-import type { Chance } from '../world/chance.js'
-import type { GodHost } from '../world/god-host.js'
-import type { PriestHost, World } from '../world/hosts.js'
+import { majorityOf, namesText } from '../checkers/roll-model.ts'
+import type { Chance } from '../world/chance.ts'
+import type { GodHost } from '../world/god-host.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
 
 /** Faults that destroy all or part of a ledger. */
 const LEDGER_FAULTS = ['damage', 'snapshot damage', 'wipe', 'wipe of two', 'put back'] as const

@@ -1,6 +1,6 @@
-import type { Chance } from '../world/chance.js'
-import type { Scheduler } from '../world/scheduler.js'
-import type { MessengersPlan } from './plan.js'
+import type { Chance } from '../world/chance.ts'
+import type { Scheduler } from '../world/scheduler.ts'
+import type { MessengersPlan } from './plan.ts'
 
 /**
  * The paper's unreliable messengers (section 3.1). They lose, duplicate, delay and reorder single frames between

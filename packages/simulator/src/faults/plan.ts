@@ -1,5 +1,5 @@
 import type { PriestOptions } from '@paxon/priest'
-import type { ProgramsPlan } from '../programs/services.js'
+import type { ProgramsPlan } from '../programs/services.ts'
 
 /** All parameters of a run. The plan is generated from the seed, and printed on failure. */
 export interface Plan {

@@ -1,6 +1,6 @@
 import type { Tx, WriteOptions } from '@paxon/citizen'
-import type { Call } from './program.js'
-import type { Replay } from './replay.js'
+import type { Call } from './program.ts'
+import type { Replay } from './replay.ts'
 
 export type Lock = NonNullable<WriteOptions['lock']>
 

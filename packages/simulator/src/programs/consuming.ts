@@ -1,11 +1,11 @@
 import type { ConsumeOptions, Consuming, HeldLock, KeyChange, Tx } from '@paxon/citizen'
 import { ParliamentError, placeOf } from '@paxon/wire'
-import type { Chance } from '../world/chance.js'
-import { Attempt } from './attempts.js'
-import { type Call, callOf, type Goal, OwnError, type Program } from './program.js'
-import { checkGone } from './reading.js'
-import type { Replay } from './replay.js'
-import { ORDERS, tolerating, writeOnce } from './writing.js'
+import type { Chance } from '../world/chance.ts'
+import { Attempt } from './attempts.ts'
+import { type Call, callOf, type Goal, OwnError, type Program } from './program.ts'
+import { checkGone } from './reading.ts'
+import type { Replay } from './replay.ts'
+import { ORDERS, tolerating, writeOnce } from './writing.ts'
 
 const NAME = 'consumer'
 /** Each batch reads and writes this key, like a running total. */

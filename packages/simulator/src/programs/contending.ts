@@ -1,5 +1,5 @@
-import type { Chance } from '../world/chance.js'
-import type { Call, Program } from './program.js'
+import type { Chance } from '../world/chance.ts'
+import type { Call, Program } from './program.ts'
 
 const KEY = 'contended'
 /** A caller gets a turn after two conflicts. One that writes by `cas` gets one after losing against three turns. */

@@ -1,6 +1,6 @@
 import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
-import { drawLeases, drawPriest, drawRollChanges, NAMES } from '../faults/draw-plan.js'
-import { isLedgerFault } from '../faults/ledger-faults.js'
+import { drawLeases, drawPriest, drawRollChanges, NAMES } from '../faults/draw-plan.ts'
+import { isLedgerFault } from '../faults/ledger-faults.ts'
 import {
   CLOCK_RATES,
   FAULTS,
@@ -9,12 +9,12 @@ import {
   SMALL_PAGE_BYTES,
   STRIKES,
   type WriterPlan,
-} from '../faults/plan.js'
-import { planOfAccounts } from '../world/accounts.js'
-import { Chance } from '../world/chance.js'
-import { planOfDeploys } from '../world/deploys.js'
-import { planOfPrograms } from './plan.js'
-import { DRILL_JOBS, JOBS, type Job, type ServicePlan } from './services.js'
+} from '../faults/plan.ts'
+import { planOfAccounts } from '../world/accounts.ts'
+import { Chance } from '../world/chance.ts'
+import { planOfDeploys } from '../world/deploys.ts'
+import { planOfPrograms } from './plan.ts'
+import { DRILL_JOBS, JOBS, type Job, type ServicePlan } from './services.ts'
 
 /** The fraction of drills without any fault. In these, each call must succeed, however busy its key or lock is. */
 const QUIET_SHARE = 0.1

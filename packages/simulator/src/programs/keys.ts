@@ -1,11 +1,11 @@
 import type { Citizen, Lease, TransactRequest, TransactStep, Tx, WriteOptions } from '@paxon/citizen'
 import { COUNTERS_LEVEL, KEPT_LEASE_LEVEL, type TransactOperation, transactionSizeMax } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { difference, type Evaluated, type StoreModel, shown, type Transaction } from '../checkers/store-model.js'
-import type { Chance } from '../world/chance.js'
-import { fenceObjection, objectionToLatePassing } from './attempts.js'
-import { NODES } from './locking.js'
-import type { Call, Program } from './program.js'
+import { difference, type Evaluated, type StoreModel, shown, type Transaction } from '../checkers/store-model.ts'
+import type { Chance } from '../world/chance.ts'
+import { fenceObjection, objectionToLatePassing } from './attempts.ts'
+import { NODES } from './locking.ts'
+import type { Call, Program } from './program.ts'
 
 /** A few keys that get every kind of lifetime. Their values are JSON, so that typed calls can read them too. */
 export const KEYS = 'keys/'

@@ -1,8 +1,8 @@
 import type { HeldLock, HeldLocks, Leader, RanOnce } from '@paxon/citizen'
-import type { Chance } from '../world/chance.js'
-import { LibraryLock } from '../world/library-holders.js'
-import { type Call, type Goal, OwnError, type Program } from './program.js'
-import { writeOnce } from './writing.js'
+import type { Chance } from '../world/chance.ts'
+import { LibraryLock } from '../world/library-holders.ts'
+import { type Call, type Goal, OwnError, type Program } from './program.ts'
+import { writeOnce } from './writing.ts'
 
 /** The lock that programs use for leader election. */
 export const OFFICE = 'office'

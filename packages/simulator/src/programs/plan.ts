@@ -1,6 +1,6 @@
-import { CLOCK_RATES, GOD, type Plan, SMALL_PAGE_BYTES } from '../faults/plan.js'
-import { Chance } from '../world/chance.js'
-import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.js'
+import { CLOCK_RATES, GOD, type Plan, SMALL_PAGE_BYTES } from '../faults/plan.ts'
+import { Chance } from '../world/chance.ts'
+import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.ts'
 
 /** The fraction of seeds that have an extra run with programs. It takes about half as long as the main run. */
 const SHARE = 1 / 5

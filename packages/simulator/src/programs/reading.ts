@@ -1,12 +1,12 @@
 import type { Entry, Got, HistoryReach, KeyChange, Mirror, WatchEvent } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import { shown as asRead, byName, difference } from '../checkers/store-model.js'
-import type { Chance } from '../world/chance.js'
-import { KEYS } from './keys.js'
-import { type Call, type Goal, OwnError, type Program } from './program.js'
-import { isWithin, type Keys } from './replay.js'
-import { lockStatus, POOLS } from './sharing.js'
-import { CELLS, drawCell, ORDERS } from './writing.js'
+import { shown as asRead, byName, difference } from '../checkers/store-model.ts'
+import type { Chance } from '../world/chance.ts'
+import { KEYS } from './keys.ts'
+import { type Call, type Goal, OwnError, type Program } from './program.ts'
+import { isWithin, type Keys } from './replay.ts'
+import { lockStatus, POOLS } from './sharing.ts'
+import { CELLS, drawCell, ORDERS } from './writing.ts'
 
 /**
  * Starts the job that keeps a mirror (a live local copy of keys). The copy must always equal the true state after the

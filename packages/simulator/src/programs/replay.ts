@@ -1,7 +1,7 @@
 import type { PastEntry } from '@paxon/citizen'
 import { getQuestion, type KeyChange, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import { readJson } from '../world/law.js'
+import { readJson } from '../world/law.ts'
 
 /** One key, or all keys with a prefix. */
 export type Keys = { readonly key: string } | { readonly prefix: string }

@@ -1,10 +1,10 @@
 import type { HeldLock, HeldLocks, LockOptions, LockStatus, WebLock } from '@paxon/citizen'
 import { PERMITS_MAX } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { difference, type Lock, permitsOf, type StoreModel } from '../checkers/store-model.js'
-import type { Chance } from '../world/chance.js'
-import { writeKey } from './keys.js'
-import { type Call, isOwn, OwnError, type Program } from './program.js'
+import { difference, type Lock, permitsOf, type StoreModel } from '../checkers/store-model.ts'
+import type { Chance } from '../world/chance.ts'
+import { writeKey } from './keys.ts'
+import { type Call, isOwn, OwnError, type Program } from './program.ts'
 
 export const POOLS = 'pools/'
 /** In a run without faults, a program must learn of its grant this soon. A renewal would tell it later. */

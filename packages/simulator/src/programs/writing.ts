@@ -1,8 +1,8 @@
 import type { HeldLock, HeldLocks, Updated, WriteOptions } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import type { Chance } from '../world/chance.js'
-import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.js'
-import { type Call, OwnError, type Program } from './program.js'
+import type { Chance } from '../world/chance.ts'
+import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.ts'
+import { type Call, OwnError, type Program } from './program.ts'
 
 /** A few keys that all programs read and write. */
 export const CELLS = 'cells/'

@@ -18,9 +18,9 @@ import {
   recordText,
   type Seat,
 } from '@paxon/synod'
-import { Messengers } from '../faults/message-faults.js'
-import type { Chance } from '../world/chance.js'
-import type { StoryEvent } from './events.js'
+import { Messengers } from '../faults/message-faults.ts'
+import type { Chance } from '../world/chance.ts'
+import type { StoryEvent } from './events.ts'
 
 /** A message in flight. A duplicate is a separate letter with its own `id`. */
 export interface Letter {

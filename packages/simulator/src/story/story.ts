@@ -8,9 +8,9 @@ import {
   type Name,
   type SynodOnRecord,
 } from '@paxon/synod'
-import { Chance } from '../world/chance.js'
-import { type DemoEvent, DemoParliament, ELECTION_MS, type StoryPriest } from './demo-parliament.js'
-import type { LedgerLine, StoryEvent } from './events.js'
+import { Chance } from '../world/chance.ts'
+import { type DemoEvent, DemoParliament, ELECTION_MS, type StoryPriest } from './demo-parliament.ts'
+import type { LedgerLine, StoryEvent } from './events.ts'
 
 export interface StoryOptions {
   /** The number of priests, from 1 to the length of `ISLAND_NAMES`. */

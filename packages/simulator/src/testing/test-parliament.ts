@@ -5,8 +5,8 @@ import { checkOptionsOf, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
 import { badRequest, nameValue, type OptionNames, ParliamentError, type PriestStatus, writeUrl } from '@paxon/wire'
-import { Cuts } from './cuts.js'
-import { TestPriest, type TestPriestOptions } from './test-priest.js'
+import { Cuts } from './cuts.ts'
+import { TestPriest, type TestPriestOptions } from './test-priest.ts'
 
 export interface TestParliamentOptions {
   /** How many priests there are, 1 to 7, or their names. Default: 3. */

@@ -13,9 +13,9 @@ import {
 import { type Log, MemoryNote, Priest } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
-import { ProcessNetwork, SimulatedProcess, type Timers } from '../world/process.js'
-import type { Cuts } from './cuts.js'
-import { guardedLaw } from './guarded-law.js'
+import { ProcessNetwork, SimulatedProcess, type Timers } from '../world/process.ts'
+import type { Cuts } from './cuts.ts'
+import { guardedLaw } from './guarded-law.ts'
 
 const HOST = '127.0.0.1'
 

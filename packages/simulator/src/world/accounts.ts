@@ -1,13 +1,13 @@
 import type { AccountAccess, CallOptions } from '@paxon/citizen'
 import { DISOWNING_LEVEL, endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
-import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.js'
-import { difference } from '../checkers/store-model.js'
-import { CLOCK_RATES, type Plan } from '../faults/plan.js'
-import { planOfPrograms } from '../programs/plan.js'
-import { Chance } from './chance.js'
-import type { PriestHost, World } from './hosts.js'
-import { readJson } from './law.js'
-import { attempt, type ProgramPlan, SimulatedProgram, steady } from './programs.js'
+import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.ts'
+import { difference } from '../checkers/store-model.ts'
+import { CLOCK_RATES, type Plan } from '../faults/plan.ts'
+import { planOfPrograms } from '../programs/plan.ts'
+import { Chance } from './chance.ts'
+import type { PriestHost, World } from './hosts.ts'
+import { readJson } from './law.ts'
+import { attempt, type ProgramPlan, SimulatedProgram, steady } from './programs.ts'
 
 /** One seed in six has an extra run, in which accounts are added, narrowed, rotated and removed under faults. */
 export const drawsAccounts = (seed: number): boolean => new Chance(`${seed}`).split('accounts').happens(1 / 6)

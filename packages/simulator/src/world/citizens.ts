@@ -2,11 +2,11 @@ import { Citizen } from '@paxon/citizen'
 import { getQuestion, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError, textOf } from '@paxon/wire'
-import { type CitizenPlan, clientSecretOf } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import { isCorrupted } from './faulty-law.js'
-import { callText, type Ended, type History, type Reply, type Wish } from './history.js'
-import type { World } from './hosts.js'
+import { type CitizenPlan, clientSecretOf } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import { isCorrupted } from './faulty-law.ts'
+import { callText, type Ended, type History, type Reply, type Wish } from './history.ts'
+import type { World } from './hosts.ts'
 import {
   additionBody,
   enlarged,
@@ -16,8 +16,8 @@ import {
   tokenOfValue,
   totalQuestion,
   valueOfToken,
-} from './law.js'
-import { SimulatedProcess } from './process.js'
+} from './law.ts'
+import { SimulatedProcess } from './process.ts'
 
 /** The last value that any citizen read from each register. A cas that expects it is likely to match. */
 export type LastRead = Map<string, { readonly value: string; readonly version: number }>

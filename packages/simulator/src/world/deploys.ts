@@ -1,9 +1,9 @@
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type State } from '@paxon/law'
 import { majorityOf, ParliamentError } from '@paxon/wire'
-import type { Plan } from '../faults/plan.js'
-import { Chance } from './chance.js'
-import type { PriestHost, World } from './hosts.js'
-import { type ProgramPlan, SimulatedProgram } from './programs.js'
+import type { Plan } from '../faults/plan.ts'
+import { Chance } from './chance.ts'
+import type { PriestHost, World } from './hosts.ts'
+import { type ProgramPlan, SimulatedProgram } from './programs.ts'
 
 /**
  * One seed in eight has a second run, in which a law of `defineLaw` is deployed and rolled back under the same faults.

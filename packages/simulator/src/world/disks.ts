@@ -1,7 +1,7 @@
 import { type Disk, SimulatedDisk, type SimulatedDiskOptions } from '@paxon/ledger'
-import type { DiskPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { Scheduler } from './scheduler.js'
+import type { DiskPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { Scheduler } from './scheduler.ts'
 
 interface DiskWatcher {
   readonly beforeRename: (from: string, to: string) => void

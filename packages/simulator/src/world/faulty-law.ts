@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { getQuestion, jsonPartOf, type Law } from '@paxon/law'
-import type { LawErrorPlan } from '../faults/plan.js'
-import type { Call } from './history.js'
-import { readAddition, readJson, tokenOfValue } from './law.js'
+import type { LawErrorPlan } from '../faults/plan.ts'
+import type { Call } from './history.ts'
+import { readAddition, readJson, tokenOfValue } from './law.ts'
 
 /** What the faulty law has stored under its corrupted key from decree `number` on. */
 export interface Stored {

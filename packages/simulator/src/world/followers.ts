@@ -1,9 +1,9 @@
 import type { HeldLock, Mirror, Tx } from '@paxon/citizen'
-import { CHAIN, FENCED, KEYS, LOCK, PAIR, type SwitchChecker, valueFrom } from '../checkers/switches.js'
-import type { ServicePlan } from '../programs/services.js'
-import type { Chance } from './chance.js'
-import type { World } from './hosts.js'
-import { attempt, SimulatedProgram } from './programs.js'
+import { CHAIN, FENCED, KEYS, LOCK, PAIR, type SwitchChecker, valueFrom } from '../checkers/switches.ts'
+import type { ServicePlan } from '../programs/services.ts'
+import type { Chance } from './chance.ts'
+import type { World } from './hosts.ts'
+import { attempt, SimulatedProgram } from './programs.ts'
 
 /** How long a program may work between two steps of a call. It is long, so that many calls span the switch. */
 const WORK_MS = [5, 5_000] as const

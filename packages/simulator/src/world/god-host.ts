@@ -1,10 +1,10 @@
 import { God } from '@paxon/god'
 import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
-import type { Chance } from './chance.js'
-import { GOD_PORT, PEER_PORT, traceLog, type World } from './hosts.js'
-import { ProcessNetwork, SimulatedProcess } from './process.js'
-import { sendVisitors } from './visitors.js'
+import type { Chance } from './chance.ts'
+import { GOD_PORT, PEER_PORT, traceLog, type World } from './hosts.ts'
+import { ProcessNetwork, SimulatedProcess } from './process.ts'
+import { sendVisitors } from './visitors.ts'
 
 /** The parliament that a god (supervisor) is to found. */
 interface GodPlan {

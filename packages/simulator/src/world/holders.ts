@@ -1,11 +1,11 @@
 import { ParliamentError } from '@paxon/wire'
-import type { OwnLease } from '../checkers/leases.js'
-import type { HolderPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { World } from './hosts.js'
-import { bodyOf, readJson } from './law.js'
-import type { SimulatedProcess } from './process.js'
-import { SimulatedProgram } from './programs.js'
+import type { OwnLease } from '../checkers/leases.ts'
+import type { HolderPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { World } from './hosts.ts'
+import { bodyOf, readJson } from './law.ts'
+import type { SimulatedProcess } from './process.ts'
+import { SimulatedProgram } from './programs.ts'
 
 /** The fraction of the TTL for which a holder relies on a lease, counted from sending the last answered renewal. */
 const SAFE_PART = 4 / 5

@@ -1,6 +1,6 @@
 import { KeyValueLaw, type Law, parseAttached } from '@paxon/law'
-import type { LargeValuesPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
+import type { LargeValuesPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()

@@ -1,11 +1,11 @@
 import type { HeldLock, HeldLocks } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import type { OwnLease } from '../checkers/leases.js'
-import type { HolderPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { World } from './hosts.js'
-import type { SimulatedProcess } from './process.js'
-import { SimulatedProgram } from './programs.js'
+import type { OwnLease } from '../checkers/leases.ts'
+import type { HolderPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { World } from './hosts.ts'
+import type { SimulatedProcess } from './process.ts'
+import { SimulatedProgram } from './programs.ts'
 
 /** How many locks a program requests concurrently. The requests share leases, and may be for the same lock. */
 const TASKS = 3

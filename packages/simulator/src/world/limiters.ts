@@ -1,9 +1,9 @@
 import { LEASE_TTL_MS_MIN, leaseBody, readLeaseAnswer } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { type Asked, LIMITED, type Step, type Told } from '../checkers/prefix-limits.js'
-import type { WriterPlan } from '../faults/plan.js'
-import { bodyOf } from './law.js'
-import { attempt, SimulatedProgram } from './programs.js'
+import { type Asked, LIMITED, type Step, type Told } from '../checkers/prefix-limits.ts'
+import type { WriterPlan } from '../faults/plan.ts'
+import { bodyOf } from './law.ts'
+import { attempt, SimulatedProgram } from './programs.ts'
 
 /**
  * The prefixes that get size limits. Some are nested, to catch a lookup that tries only the nearest prefix in sort

@@ -1,7 +1,7 @@
 import { MemoryHub } from '@paxon/messenger'
-import type { LinksPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { Scheduler } from './scheduler.js'
+import type { LinksPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { Scheduler } from './scheduler.ts'
 
 /**
  * Above this many queued bytes a connection reports backpressure. It is low so that small frames cause backpressure

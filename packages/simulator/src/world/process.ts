@@ -13,9 +13,9 @@ import type {
 } from '@paxon/messenger'
 import { FORWARDED_HEAD_BYTES, FORWARDED_REPLIES } from '@paxon/priest'
 import { decodeFrame, decodePeerFrame, encodeFrame, encodePeerFrame, HEAD_AT } from '@paxon/wire'
-import type { ProcessorPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { Scheduler } from './scheduler.js'
+import type { ProcessorPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { Scheduler } from './scheduler.ts'
 
 /** A process's source of time: virtual in a simulation, real in a `TestParliament`. */
 export type Timers = Pick<Scheduler, 'now' | 'after'>

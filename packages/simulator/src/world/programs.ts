@@ -1,10 +1,10 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { clientSecretOf, type HolderPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { World } from './hosts.js'
-import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.js'
+import { clientSecretOf, type HolderPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { World } from './hosts.ts'
+import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.ts'
 
 export type ProgramPlan = Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'> & {
   /** The default deadline of the program's calls. */

@@ -1,11 +1,11 @@
 import { FINGERPRINT_CHARS, ONCE_ID_CHARS, withTag } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import type { RepeatedWrite } from '../checkers/repeats.js'
-import type { WriterPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { World } from './hosts.js'
-import { bodyOf } from './law.js'
-import { SimulatedProgram } from './programs.js'
+import type { RepeatedWrite } from '../checkers/repeats.ts'
+import type { WriterPlan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { World } from './hosts.ts'
+import { bodyOf } from './law.ts'
+import { SimulatedProgram } from './programs.ts'
 
 const ATTEMPTS = [2, 4] as const
 /** From attempts that overlap, to ones with an election or a restart between them. */

@@ -1,4 +1,4 @@
-import type { Trace } from './trace.js'
+import type { Trace } from './trace.ts'
 
 interface Action {
   readonly time: number

@@ -1,11 +1,11 @@
 import { AuthenticatedNetwork, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodeGodMessage, GOD_FRAME_BYTES_MAX, type GodHello, PEER_VERSIONS } from '@paxon/wire'
-import type { Plan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { Links } from './link-delays.js'
-import { SimulatedProcess } from './process.js'
-import type { Scheduler } from './scheduler.js'
+import type { Plan } from '../faults/plan.ts'
+import type { Chance } from './chance.ts'
+import type { Links } from './link-delays.ts'
+import { SimulatedProcess } from './process.ts'
+import type { Scheduler } from './scheduler.ts'
 
 const HOST = 'visitors'
 /** The time between the connections of two transient priests to god. */

@@ -1,10 +1,10 @@
 import type { WatchEvent } from '@paxon/citizen'
 import type { Connection } from '@paxon/messenger'
-import type { Span, Watched } from '../checkers/watches.js'
-import type { Chance } from './chance.js'
-import type { FaultyLaw } from './faulty-law.js'
-import type { World } from './hosts.js'
-import { attempt, type ProgramPlan, SimulatedProgram } from './programs.js'
+import type { Span, Watched } from '../checkers/watches.ts'
+import type { Chance } from './chance.ts'
+import type { FaultyLaw } from './faulty-law.ts'
+import type { World } from './hosts.ts'
+import { attempt, type ProgramPlan, SimulatedProgram } from './programs.ts'
 
 /**
  * A program that watches all keys and records the events. At random times it is frozen, or stops and later resumes from

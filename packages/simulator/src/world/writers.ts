@@ -1,6 +1,6 @@
 import { ParliamentError } from '@paxon/wire'
-import type { WriterPlan } from '../faults/plan.js'
-import { SimulatedProgram } from './programs.js'
+import type { WriterPlan } from '../faults/plan.ts'
+import { SimulatedProgram } from './programs.ts'
 
 /** Few keys, so that they are often rewritten shortly before or after they expire. */
 const KEYS = 4

@@ -1,5 +1,5 @@
 import { LAST_ANSWERS_FILE } from '@paxon/priest'
-import type { PriestHost, World } from './hosts.js'
+import type { PriestHost, World } from './hosts.ts'
 
 /** Enough for an election, and for a halted priest to ask twice whether a majority has overruled the answers. */
 const OVERRULING_MS = 15_000

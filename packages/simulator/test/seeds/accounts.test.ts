@@ -1,7 +1,7 @@
 import { Accounts, KeyValueLaw } from '@paxon/law'
-import { AccountCatchUp } from '../../../priest/src/rights/account-catch-up.js'
-import { AccountLimits } from '../../../priest/src/rights/account-limits.js'
-import { simulateAccounts } from '../../src/run.js'
+import { AccountCatchUp } from '../../../priest/src/rights/account-catch-up.ts'
+import { AccountLimits } from '../../../priest/src/rights/account-limits.ts'
+import { simulateAccounts } from '../../src/run.ts'
 
 /** Several seeds have to run until one shows the bug. */
 jest.setTimeout(120_000)

@@ -1,7 +1,7 @@
-import { PeerAddressBook } from '../../../priest/src/god/address-book.js'
-import { KnownBatches } from '../../../priest/src/peer-hello.js'
-import { PeerProgress } from '../../../priest/src/peer-progress.js'
-import { drawPlan, simulateCopies } from '../../src/index.js'
+import { PeerAddressBook } from '../../../priest/src/god/address-book.ts'
+import { KnownBatches } from '../../../priest/src/peer-hello.ts'
+import { PeerProgress } from '../../../priest/src/peer-progress.ts'
+import { drawPlan, simulateCopies } from '../../src/index.ts'
 
 afterEach(() => jest.restoreAllMocks())
 

@@ -1,6 +1,6 @@
-import { AgreedPast } from '../../../priest/src/law/agreed-past.js'
-import { Confirmations } from '../../../priest/src/law/confirmations.js'
-import { simulateDeploys } from '../../src/run.js'
+import { AgreedPast } from '../../../priest/src/law/agreed-past.ts'
+import { Confirmations } from '../../../priest/src/law/confirmations.ts'
+import { simulateDeploys } from '../../src/run.ts'
 
 /** Several seeds have to run until one shows the bug. */
 jest.setTimeout(120_000)

@@ -1,8 +1,8 @@
-import { drawPlan, failureText, type Plan, replayLine, simulateDrill } from '../../src/index.js'
-import { drillKindOf, planOfDrill } from '../../src/programs/drill-plan.js'
-import type { Job } from '../../src/programs/services.js'
-import { SIMULATED } from '../simulated-calls.js'
-import { observeCalls } from './made-calls.js'
+import { drawPlan, failureText, type Plan, replayLine, simulateDrill } from '../../src/index.ts'
+import { drillKindOf, planOfDrill } from '../../src/programs/drill-plan.ts'
+import type { Job } from '../../src/programs/services.ts'
+import { SIMULATED } from '../simulated-calls.ts'
+import { observeCalls } from './made-calls.ts'
 
 jest.setTimeout(600_000)
 

@@ -1,8 +1,8 @@
-import { Writes } from '../../../priest/src/requests/writes.js'
-import { DecreeLog } from '../../../synod/src/decrees/decree-log.js'
-import { President } from '../../../synod/src/president/president.js'
-import { drawsDuels, duelKindOf, planOfDuels } from '../../src/faults/duels.js'
-import { drawPlan, simulateDuels } from '../../src/index.js'
+import { Writes } from '../../../priest/src/requests/writes.ts'
+import { DecreeLog } from '../../../synod/src/decrees/decree-log.ts'
+import { President } from '../../../synod/src/president/president.ts'
+import { drawsDuels, duelKindOf, planOfDuels } from '../../src/faults/duels.ts'
+import { drawPlan, simulateDuels } from '../../src/index.ts'
 
 /** About one run in fifty shows the bug. */
 jest.setTimeout(900_000)

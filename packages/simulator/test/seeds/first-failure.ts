@@ -1,4 +1,4 @@
-import { type Ending, type Plan, type RunOptions, simulate } from '../../src/index.js'
+import { type Ending, type Plan, type RunOptions, simulate } from '../../src/index.ts'
 
 /** A plan without what makes a run dear: many clients, large values, thousands of olive-days and further phases. */
 export const small = (plan: Plan): Plan => ({

@@ -1,10 +1,10 @@
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { Process } from '../../../../testing/processes/process.js'
-import { drawsDuels } from '../../src/faults/duels.js'
-import { drawPlan, type Plan } from '../../src/index.js'
-import { RARE_CASES, type RareCase } from '../../src/rare-cases.js'
-import { drawsDeploys } from '../../src/world/deploys.js'
-import { CORRUPTED, PROGRAMS, type Seeds, seedsOf, WHOLE } from './gate-seeds.js'
+import { drawsDuels } from '../../src/faults/duels.ts'
+import { drawPlan, type Plan } from '../../src/index.ts'
+import { RARE_CASES, type RareCase } from '../../src/rare-cases.ts'
+import { drawsDeploys } from '../../src/world/deploys.ts'
+import { CORRUPTED, PROGRAMS, type Seeds, seedsOf, WHOLE } from './gate-seeds.ts'
 
 /** The seeds take a few minutes of one processor. The command itself ends a seed that stands still. */
 const RUN_MS = 1_800_000

@@ -1,12 +1,12 @@
 import { Messenger } from '@paxon/messenger'
 import { DIGESTS } from '@paxon/priest'
 import { NOTHING_IN_TRANSIT } from '@paxon/synod'
-import { DiskPace } from '../../../synod/src/disk-pace.js'
-import { LastingFaults } from '../../src/faults/faults.js'
-import type { GrayPlan, Plan } from '../../src/faults/plan.js'
-import { drawPlan, simulate } from '../../src/index.js'
-import { PriestHost } from '../../src/world/hosts.js'
-import { small } from './first-failure.js'
+import { DiskPace } from '../../../synod/src/disk-pace.ts'
+import { LastingFaults } from '../../src/faults/faults.ts'
+import type { GrayPlan, Plan } from '../../src/faults/plan.ts'
+import { drawPlan, simulate } from '../../src/index.ts'
+import { PriestHost } from '../../src/world/hosts.ts'
+import { small } from './first-failure.ts'
 
 jest.setTimeout(120_000)
 

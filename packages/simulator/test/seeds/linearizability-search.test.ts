@@ -1,6 +1,6 @@
-import { keyIsLinearizable, linearizable } from '../../src/checkers/linearizability.js'
-import type { Call, Wish } from '../../src/world/history.js'
-import { drawn, outcomeUnknown, registerHistory } from './register-history.js'
+import { keyIsLinearizable, linearizable } from '../../src/checkers/linearizability.ts'
+import type { Call, Wish } from '../../src/world/history.ts'
+import { drawn, outcomeUnknown, registerHistory } from './register-history.ts'
 
 describe('the search for a linear order', () => {
   it('agrees with trying all orders', () => {

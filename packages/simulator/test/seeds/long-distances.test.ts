@@ -3,8 +3,8 @@ import { God, type GodOptions } from '@paxon/god'
 import { MemoryNetwork } from '@paxon/messenger'
 import { Priest, silentLog } from '@paxon/priest'
 import { type Effects, LegislatorCore, nameOf } from '@paxon/synod'
-import type { Host, HostOptions } from '../../../../testing/priest/host.js'
-import { Island } from '../../../../testing/priest/island.js'
+import type { Host, HostOptions } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 
 const SECRET = 'a secret of more than sixteen bytes'
 const THREE = ['alpha', 'beta', 'gamma']

@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
-import { JsonKeys } from '../../../citizen/src/json/json-keys.js'
-import { CALLS, callName, optionsOf } from '../documented-calls.js'
+import { JsonKeys } from '../../../citizen/src/json/json-keys.ts'
+import { CALLS, callName, optionsOf } from '../documented-calls.ts'
 
 /** The owner of the calls of what a call returns, or passes to its function. */
 const GIVES: Readonly<Record<string, string>> = {

@@ -1,8 +1,8 @@
 import { ParliamentError } from '@paxon/wire'
-import { RollHistory } from '../../../law/src/executor/roll-history.js'
-import { Locks } from '../../../law/src/key-value/locks.js'
-import { OpenRequests } from '../../../priest/src/requests/open-requests.js'
-import { simulateDrill } from '../../src/index.js'
+import { RollHistory } from '../../../law/src/executor/roll-history.ts'
+import { Locks } from '../../../law/src/key-value/locks.ts'
+import { OpenRequests } from '../../../priest/src/requests/open-requests.ts'
+import { simulateDrill } from '../../src/index.ts'
 
 jest.setTimeout(600_000)
 

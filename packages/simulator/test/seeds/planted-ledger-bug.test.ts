@@ -1,11 +1,11 @@
-import type { Verdict } from '../../../ledger/src/opening/torn-write.js'
-import type { Plan } from '../../src/index.js'
-import { firstFailure, small } from './first-failure.js'
+import type { Verdict } from '../../../ledger/src/opening/torn-write.ts'
+import type { Plan } from '../../src/index.ts'
+import { firstFailure, small } from './first-failure.ts'
 
 /** The bug: whatever cannot be read after the last good batch is cut off, even if its seal shows that it was synced. */
-jest.mock('../../../ledger/src/opening/torn-write.js', () => {
+jest.mock('../../../ledger/src/opening/torn-write.ts', () => {
   const actual = jest.requireActual<typeof import('../../../ledger/src/opening/torn-write.js')>(
-    '../../../ledger/src/opening/torn-write.js',
+    '../../../ledger/src/opening/torn-write.ts',
   )
   const judgeLastPage: typeof actual.judgeLastPage = (page, walked, ...rest): Verdict => {
     const verdict = actual.judgeLastPage(page, walked, ...rest)

@@ -1,7 +1,7 @@
 import { type Effects, LegislatorCore } from '@paxon/synod'
-import { type Plan, simulate } from '../../src/index.js'
-import { Verdict } from '../../src/outcome.js'
-import { small } from './first-failure.js'
+import { type Plan, simulate } from '../../src/index.ts'
+import { Verdict } from '../../src/outcome.ts'
+import { small } from './first-failure.ts'
 
 /** Kills and isolated hosts cause many elections, and each new president has to find what earlier ones have begun. */
 const withElections = (plan: Plan): Plan => ({

@@ -1,14 +1,14 @@
 import { Citizen, type WatchEvent } from '@paxon/citizen'
 import { LegislatorCore } from '@paxon/synod'
-import { Backlog } from '../../../citizen/src/lasting/backlog.js'
-import { LiveWatch } from '../../../citizen/src/watches/live-watch.js'
-import { KINDS } from '../../../citizen/src/watches/subscriber.js'
-import { PresidentWatch } from '../../../synod/src/election/president-watch.js'
-import { LinearizableInquiries } from '../../../synod/src/president/linearizable-inquiries.js'
-import { drawPlan, type Plan, simulate, simulatePrograms } from '../../src/index.js'
-import { planOfPrograms } from '../../src/programs/plan.js'
-import type { ServicePlan } from '../../src/programs/services.js'
-import { PROGRAMS, seedsOf, WHOLE } from './gate-seeds.js'
+import { Backlog } from '../../../citizen/src/lasting/backlog.ts'
+import { LiveWatch } from '../../../citizen/src/watches/live-watch.ts'
+import { KINDS } from '../../../citizen/src/watches/subscriber.ts'
+import { PresidentWatch } from '../../../synod/src/election/president-watch.ts'
+import { LinearizableInquiries } from '../../../synod/src/president/linearizable-inquiries.ts'
+import { drawPlan, type Plan, simulate, simulatePrograms } from '../../src/index.ts'
+import { planOfPrograms } from '../../src/programs/plan.ts'
+import type { ServicePlan } from '../../src/programs/services.ts'
+import { PROGRAMS, seedsOf, WHOLE } from './gate-seeds.ts'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(300_000)

@@ -1,11 +1,11 @@
-import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
-import { Premise } from '../../../citizen/src/premises.js'
-import { LiveWatch } from '../../../citizen/src/watches/live-watch.js'
-import { Predecessors } from '../../../priest/src/succession.js'
-import { Office } from '../../../synod/src/election/office.js'
-import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.js'
-import { drawsRefound } from '../../src/restore-run.js'
-import { small } from './first-failure.js'
+import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.ts'
+import { Premise } from '../../../citizen/src/premises.ts'
+import { LiveWatch } from '../../../citizen/src/watches/live-watch.ts'
+import { Predecessors } from '../../../priest/src/succession.ts'
+import { Office } from '../../../synod/src/election/office.ts'
+import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.ts'
+import { drawsRefound } from '../../src/restore-run.ts'
+import { small } from './first-failure.ts'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(300_000)

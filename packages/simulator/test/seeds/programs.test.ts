@@ -1,14 +1,14 @@
 import { Citizen, type Consuming } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { Attempt } from '../../../citizen/src/keys/attempt.js'
-import { SentWrite } from '../../../citizen/src/keys/chains.js'
-import { CursorTransaction } from '../../../citizen/src/lasting/cursor-transaction.js'
-import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
-import { KeyMirror } from '../../../citizen/src/watches/mirror.js'
-import { drawPlan, failureText, type Plan, simulate, simulatePrograms } from '../../src/index.js'
-import { drawsPrograms } from '../../src/programs/plan.js'
-import { JOBS, type ProgramsPlan, type ServicePlan } from '../../src/programs/services.js'
+import { Attempt } from '../../../citizen/src/keys/attempt.ts'
+import { SentWrite } from '../../../citizen/src/keys/chains.ts'
+import { CursorTransaction } from '../../../citizen/src/lasting/cursor-transaction.ts'
+import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.ts'
+import { KeyMirror } from '../../../citizen/src/watches/mirror.ts'
+import { drawPlan, failureText, type Plan, simulate, simulatePrograms } from '../../src/index.ts'
+import { drawsPrograms } from '../../src/programs/plan.ts'
+import { JOBS, type ProgramsPlan, type ServicePlan } from '../../src/programs/services.ts'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(180_000)

@@ -1,5 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Call, Ended, Reply, Wish } from '../../src/world/history.js'
+import type { Call, Ended, Reply, Wish } from '../../src/world/history.ts'
 
 /** Draws integers from 0 to below a limit. The sequence depends only on the seed. */
 export function drawn(seed: number): (below: number) => number {

@@ -1,8 +1,8 @@
 import { OwnSeat } from '@paxon/synod'
-import { RollHistory } from '../../../law/src/executor/roll-history.js'
-import { ReplicaProgress } from '../../../synod/src/president/replica-progress.js'
-import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
-import { SimulatedOperator } from '../../src/world/operator.js'
+import { RollHistory } from '../../../law/src/executor/roll-history.ts'
+import { ReplicaProgress } from '../../../synod/src/president/replica-progress.ts'
+import { drawPlan, failureText, type Plan, simulate } from '../../src/index.ts'
+import { SimulatedOperator } from '../../src/world/operator.ts'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(120_000)

@@ -1,16 +1,16 @@
 import { Citizen } from '@paxon/citizen'
 import { type Effects, LegislatorCore } from '@paxon/synod'
-import { drawPlan, EXIT, FAULTS, failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
-import { Chance } from '../../src/world/chance.js'
-import { Trace } from '../../src/world/trace.js'
-import { RESTART_SHARE } from '../../src/world/watchers.js'
+import { drawPlan, EXIT, FAULTS, failureText, type Outcome, type Plan, simulate } from '../../src/index.ts'
+import { Chance } from '../../src/world/chance.ts'
+import { Trace } from '../../src/world/trace.ts'
+import { RESTART_SHARE } from '../../src/world/watchers.ts'
 
 /** Changes the text of each error. */
 let mockReworded = (text: string) => text
 
-jest.mock('../../../wire/src/error-codes.js', () => {
+jest.mock('../../../wire/src/error-codes.ts', () => {
   const actual = jest.requireActual<typeof import('../../../wire/src/error-codes.js')>(
-    '../../../wire/src/error-codes.js',
+    '../../../wire/src/error-codes.ts',
   )
   class ParliamentError extends actual.ParliamentError {
     constructor(...[code, message, outcome, options]: ConstructorParameters<typeof actual.ParliamentError>) {

@@ -3,11 +3,11 @@ import { audit, auditProse } from '@paxon/archive'
 import { encodeEnvelope, LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { type Disk, SimulatedDisk, type SnapshotInfo } from '@paxon/ledger'
 import { birthOf, type Founding, nameOf } from '@paxon/synod'
-import { SnapshotChecker } from '../../src/checkers/snapshots.js'
-import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
-import { Verdict } from '../../src/outcome.js'
-import { SimulatedLaw } from '../../src/world/law.js'
-import { small } from './first-failure.js'
+import { SnapshotChecker } from '../../src/checkers/snapshots.ts'
+import { drawPlan, failureText, type Plan, simulate } from '../../src/index.ts'
+import { Verdict } from '../../src/outcome.ts'
+import { SimulatedLaw } from '../../src/world/law.ts'
+import { small } from './first-failure.ts'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

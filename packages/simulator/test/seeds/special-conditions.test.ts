@@ -1,8 +1,8 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { TIMING } from '@paxon/synod'
-import { Readmission } from '../../../synod/src/membership/readmission.js'
-import { drawPlan, type Plan, simulate } from '../../src/index.js'
-import { small } from './first-failure.js'
+import { Readmission } from '../../../synod/src/membership/readmission.ts'
+import { drawPlan, type Plan, simulate } from '../../src/index.ts'
+import { small } from './first-failure.ts'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

@@ -1,6 +1,6 @@
 import { LegislatorCore, type Notice, noticeText, type ResignReason } from '@paxon/synod'
-import type { StoryEvent } from '../../src/index.js'
-import { countEvents, SEVEN, told } from '../told-story.js'
+import type { StoryEvent } from '../../src/index.ts'
+import { countEvents, SEVEN, told } from '../told-story.ts'
 
 afterEach(() => jest.restoreAllMocks())
 

@@ -1,6 +1,6 @@
-import { failureText, type Plan, simulate } from '../../src/index.js'
-import { GodHost } from '../../src/world/god-host.js'
-import { small } from './first-failure.js'
+import { failureText, type Plan, simulate } from '../../src/index.ts'
+import { GodHost } from '../../src/world/god-host.ts'
+import { small } from './first-failure.ts'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

@@ -1,8 +1,8 @@
-import { type Ballot, ballotText, compareBallots, sameBallot } from '../ballot.js'
-import { type Decree, type Run, sameDecree, type Vote } from '../decree.js'
-import type { BeginBallot, LastVote, Message, NextBallot } from '../messages.js'
-import { type Legislator, sameLegislator } from '../names.js'
-import type { LedgerRecord } from '../records.js'
+import { type Ballot, ballotText, compareBallots, sameBallot } from '../ballot.ts'
+import { type Decree, type Run, sameDecree, type Vote } from '../decree.ts'
+import type { BeginBallot, LastVote, Message, NextBallot } from '../messages.ts'
+import { type Legislator, sameLegislator } from '../names.ts'
+import type { LedgerRecord } from '../records.ts'
 import {
   type BallotOnRecord,
   type LastVoteOnRecord,
@@ -11,7 +11,7 @@ import {
   type PriestOnRecord,
   type SlipOnRecord,
   type SynodOnRecord,
-} from './conditions.js'
+} from './conditions.ts'
 
 export interface ChronicleOptions {
   /** Returns the chronicle's name for a legislator on the roll of decree `number`. */

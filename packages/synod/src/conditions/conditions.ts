@@ -1,6 +1,6 @@
-import { type Ballot, ballotText, compareBallots, sameBallot } from '../ballot.js'
-import { type Decree, sameDecree, type Vote } from '../decree.js'
-import { decreeText } from '../message-texts.js'
+import { type Ballot, ballotText, compareBallots, sameBallot } from '../ballot.ts'
+import { type Decree, sameDecree, type Vote } from '../decree.ts'
+import { decreeText } from '../message-texts.ts'
 
 /**
  * The paper's conditions as predicates: B1 to B3 of section 2.1, and the invariants I1 to I7 with which the appendix

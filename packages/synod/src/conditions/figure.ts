@@ -1,7 +1,7 @@
-import { ballotText } from '../ballot.js'
-import { decreeText } from '../message-texts.js'
-import { legislatorText } from '../names.js'
-import { type BallotOnRecord, succeeded } from './conditions.js'
+import { ballotText } from '../ballot.ts'
+import { decreeText } from '../message-texts.ts'
+import { legislatorText } from '../names.ts'
+import { type BallotOnRecord, succeeded } from './conditions.ts'
 
 /**
  * Overrides for {@link figureOf}. By default ballots and decrees are shown in short form, and a ballot has succeeded

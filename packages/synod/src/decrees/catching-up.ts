@@ -1,9 +1,9 @@
-import type { PresidentWatch } from '../election/president-watch.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { Page, PageWanted } from '../messages.js'
-import type { Identity, Name } from '../names.js'
-import { isArriving } from '../transit.js'
-import type { DecreeLog } from './decree-log.js'
+import type { PresidentWatch } from '../election/president-watch.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { Page, PageWanted } from '../messages.ts'
+import type { Identity, Name } from '../names.ts'
+import { isArriving } from '../transit.ts'
+import type { DecreeLog } from './decree-log.ts'
 
 /** An outstanding request for a page (a chunk of passed decrees). */
 interface Request {

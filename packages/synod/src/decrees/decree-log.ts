@@ -1,9 +1,9 @@
-import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
-import { type Decree, forEachDecree, lastOf, partOf, type Run, sameDecree, type Vote } from '../decree.js'
-import { invariant } from '../invariant.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import { RangeMap, type ValueRange } from '../range-map.js'
-import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-state.js'
+import { type Ballot, compareBallots, sameBallot } from '../ballot.ts'
+import { type Decree, forEachDecree, lastOf, partOf, type Run, sameDecree, type Vote } from '../decree.ts'
+import { invariant } from '../invariant.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import { RangeMap, type ValueRange } from '../range-map.ts'
+import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-state.ts'
 
 /** A full buffer, in per mille. */
 const FULL = 1_000

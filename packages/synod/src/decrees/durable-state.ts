@@ -1,9 +1,9 @@
-import { type Ballot, compareBallots } from '../ballot.js'
-import { type Decree, forEachDecree, lastOf, partOf, type Run, type Vote } from '../decree.js'
-import type { Founding, FoundingBallot } from '../founding/founding.js'
-import { legislatorText, type Name } from '../names.js'
-import { RangeMap } from '../range-map.js'
-import type { Address, Agreed, LedgerRecord, PeerLedger } from '../records.js'
+import { type Ballot, compareBallots } from '../ballot.ts'
+import { type Decree, forEachDecree, lastOf, partOf, type Run, type Vote } from '../decree.ts'
+import type { Founding, FoundingBallot } from '../founding/founding.ts'
+import { legislatorText, type Name } from '../names.ts'
+import { RangeMap } from '../range-map.ts'
+import type { Address, Agreed, LedgerRecord, PeerLedger } from '../records.ts'
 
 /**
  * What the ledger holds for a number above writtenTo: the priest's latest vote, or a decree that it

@@ -1,6 +1,6 @@
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import { Wait } from '../transit.js'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import { Wait } from '../transit.ts'
 
 /**
  * A candidate gives up after a timeout without progress. Fetching passed decrees counts as progress only within these

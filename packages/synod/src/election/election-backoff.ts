@@ -1,4 +1,4 @@
-import type { Timing } from '../timeouts-and-limits.js'
+import type { Timing } from '../timeouts-and-limits.ts'
 
 /** The election timeout grows to at most this multiple of its base value. */
 const FACTOR_MAX = 4

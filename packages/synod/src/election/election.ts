@@ -1,11 +1,11 @@
-import type { Ballot } from '../ballot.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { Ask, AskAnswer } from '../messages.js'
-import type { Identity, Name } from '../names.js'
-import type { President } from '../president/president.js'
-import type { Heartbeats } from './heartbeats.js'
-import type { PresidentWatch } from './president-watch.js'
+import type { Ballot } from '../ballot.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { Ask, AskAnswer } from '../messages.ts'
+import type { Identity, Name } from '../names.ts'
+import type { President } from '../president/president.ts'
+import type { Heartbeats } from './heartbeats.ts'
+import type { PresidentWatch } from './president-watch.ts'
 
 /**
  * Extra delay, in election timeouts, before a last-resort priest (one that should preside only if no other can) becomes

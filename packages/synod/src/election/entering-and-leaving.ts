@@ -1,9 +1,9 @@
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { OwnSeat } from '../membership/own-seat.js'
-import type { Identity, Name } from '../names.js'
-import type { President } from '../president/president.js'
-import type { Office } from './office.js'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { OwnSeat } from '../membership/own-seat.ts'
+import type { Identity, Name } from '../names.ts'
+import type { President } from '../president/president.ts'
+import type { Office } from './office.ts'
 
 /**
  * Decides whether this priest may promise, vote and try ballots. It must be on the roll, with a trustworthy ledger.

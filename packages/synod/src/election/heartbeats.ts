@@ -1,11 +1,11 @@
-import { compareBallots, sameBallot } from '../ballot.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { Roll } from '../membership/rolls-in-force.js'
-import type { BeatAnswer } from '../messages.js'
-import type { Identity } from '../names.js'
-import { announcePassedTo, type BallotInHand } from '../president/ballot-in-hand.js'
-import type { President } from '../president/president.js'
+import { compareBallots, sameBallot } from '../ballot.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { Roll } from '../membership/rolls-in-force.ts'
+import type { BeatAnswer } from '../messages.ts'
+import type { Identity } from '../names.ts'
+import { announcePassedTo, type BallotInHand } from '../president/ballot-in-hand.ts'
+import type { President } from '../president/president.ts'
 
 /** An idle president sends heartbeats this many times less often, since each one wakes every priest. */
 const QUIET_BEATS = 3

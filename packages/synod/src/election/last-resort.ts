@@ -1,4 +1,4 @@
-import type { Name } from '../names.js'
+import type { Name } from '../names.ts'
 
 /**
  * A priest that should preside only as a last resort hands over once another has been fit to preside for this long, ms.

@@ -1,9 +1,9 @@
-import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
-import { patienceMs } from '../disk-pace.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { Beat } from '../messages.js'
-import type { Name } from '../names.js'
-import { Wait } from '../transit.js'
+import { type Ballot, compareBallots, sameBallot } from '../ballot.ts'
+import { patienceMs } from '../disk-pace.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { Beat } from '../messages.ts'
+import type { Name } from '../names.ts'
+import { Wait } from '../transit.ts'
 
 interface Heard {
   readonly ballot: Ballot

@@ -1,5 +1,5 @@
-import { DISK_ELECTIONS_MAX, patienceMs } from '../disk-pace.js'
-import type { Name } from '../names.js'
+import { DISK_ELECTIONS_MAX, patienceMs } from '../disk-pace.ts'
+import type { Name } from '../names.ts'
 
 /** Why a priest gives up its ballot. These strings are logged. */
 export type ResignReason =

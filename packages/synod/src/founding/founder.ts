@@ -1,5 +1,5 @@
-import { type Identity, type Name, type Seat, sameIdentity } from '../names.js'
-import { compareFoundingBallots, type Founding, type FoundingBallot, type FoundingMessage } from './founding.js'
+import { type Identity, type Name, type Seat, sameIdentity } from '../names.ts'
+import { compareFoundingBallots, type Founding, type FoundingBallot, type FoundingMessage } from './founding.ts'
 
 export interface FounderOptions {
   /**

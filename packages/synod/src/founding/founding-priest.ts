@@ -1,13 +1,13 @@
-import { applyRecord, type DurableState } from '../decrees/durable-state.js'
-import { type Identity, sameIdentity } from '../names.js'
-import type { LedgerRecord } from '../records.js'
+import { applyRecord, type DurableState } from '../decrees/durable-state.ts'
+import { type Identity, sameIdentity } from '../names.ts'
+import type { LedgerRecord } from '../records.ts'
 import {
   compareFoundingBallots,
   type Founding,
   type FoundingBallot,
   type FoundingMessage,
   sameRoll,
-} from './founding.js'
+} from './founding.ts'
 
 type OfType<T extends FoundingMessage['type']> = Extract<FoundingMessage, { readonly type: T }>
 /** Messages that report the priest's promise, vote or founding, and so must wait for the fsync. */

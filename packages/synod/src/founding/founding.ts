@@ -1,4 +1,4 @@
-import type { Seat } from '../names.js'
+import type { Seat } from '../names.ts'
 
 /** The content of decree 0. Fixed for the life of a parliament, except for the roll, which later decrees change. */
 export interface Founding {

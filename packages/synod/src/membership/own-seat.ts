@@ -1,6 +1,6 @@
-import type { PeerMet } from '../events.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { RollChange } from './rolls-in-force.js'
+import type { PeerMet } from '../events.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { RollChange } from './rolls-in-force.ts'
 
 /**
  * This priest's membership status. `readmitted`: a decree has put it on a roll that takes effect later, and it may

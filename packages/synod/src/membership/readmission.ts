@@ -1,11 +1,11 @@
-import type { Decree } from '../decree.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { SeatWanted } from '../messages.js'
-import type { Birth, Identity, Name } from '../names.js'
-import type { BallotInHand } from '../president/ballot-in-hand.js'
-import type { ReplicaProgress } from '../president/replica-progress.js'
-import { Roll } from './rolls-in-force.js'
+import type { Decree } from '../decree.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { SeatWanted } from '../messages.ts'
+import type { Birth, Identity, Name } from '../names.ts'
+import type { BallotInHand } from '../president/ballot-in-hand.ts'
+import type { ReplicaProgress } from '../president/replica-progress.ts'
+import { Roll } from './rolls-in-force.ts'
 
 /** Encodes the decree that replaces priest `name`'s lost ledger on the roll with its new one, whose id is `birth`. */
 export type EncodeReadmission = (name: Name, birth: Birth) => Decree

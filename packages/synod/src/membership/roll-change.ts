@@ -1,10 +1,10 @@
-import type { Decree } from '../decree.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { BeatAnswer, SeatWanted } from '../messages.js'
-import type { Identity, Name } from '../names.js'
-import type { Readiness, ReplicaProgress } from '../president/replica-progress.js'
-import type { ReadBack } from './rolls-in-force.js'
+import type { Decree } from '../decree.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { BeatAnswer, SeatWanted } from '../messages.ts'
+import type { Identity, Name } from '../names.ts'
+import type { Readiness, ReplicaProgress } from '../president/replica-progress.ts'
+import type { ReadBack } from './rolls-in-force.ts'
 
 /**
  * A step of a roll change, proposed by the president. `enrol` installs the new roll, and `settle` declares the old one

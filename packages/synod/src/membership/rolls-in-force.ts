@@ -1,4 +1,4 @@
-import { type Identity, type Legislator, type Name, type Seat, sameLegislator } from '../names.js'
+import { type Identity, type Legislator, type Name, type Seat, sameLegislator } from '../names.ts'
 
 /**
  * The maximum size of a roll, since votes are collected in 32-bit sets. A parliament of a dozen priests is already

@@ -1,10 +1,10 @@
-import { compareBallots } from '../ballot.js'
-import { addDecree, type Decree, forEachDecree, lastOf, OLIVE_DAY, type Run, type Vote } from '../decree.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { Roll, Rolls, SeatSet } from '../membership/rolls-in-force.js'
-import type { LastVote } from '../messages.js'
-import type { Identity } from '../names.js'
-import { RangeMap } from '../range-map.js'
+import { compareBallots } from '../ballot.ts'
+import { addDecree, type Decree, forEachDecree, lastOf, OLIVE_DAY, type Run, type Vote } from '../decree.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { Roll, Rolls, SeatSet } from '../membership/rolls-in-force.ts'
+import type { LastVote } from '../messages.ts'
+import type { Identity } from '../names.ts'
+import { RangeMap } from '../range-map.ts'
 
 /**
  * Determines which decrees a new ballot must propose (the paper's step 3). {@link LastVotes} collects the priests'

@@ -1,11 +1,11 @@
-import { type Ballot, sameBallot } from '../ballot.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { Heartbeats } from '../election/heartbeats.js'
-import type { Event, Tag, Vouch } from '../events.js'
-import { invariant } from '../invariant.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { Roll } from '../membership/rolls-in-force.js'
-import type { President } from './president.js'
+import { type Ballot, sameBallot } from '../ballot.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { Heartbeats } from '../election/heartbeats.ts'
+import type { Event, Tag, Vouch } from '../events.ts'
+import { invariant } from '../invariant.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { Roll } from '../membership/rolls-in-force.ts'
+import type { President } from './president.ts'
 
 /**
  * A round is a heartbeat exchange that confirms reads. Rounds may overlap only if each of the last `ROUNDS_JUDGED` took

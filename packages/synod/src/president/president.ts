@@ -1,13 +1,13 @@
-import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
-import { type Decree, sameDecree } from '../decree.js'
-import type { DecreeLog } from '../decrees/decree-log.js'
-import type { ResignReason } from '../election/resigning.js'
-import { invariant } from '../invariant.js'
-import type { LegislatorContext } from '../legislator-context.js'
-import type { LastVote, Refused, Voted } from '../messages.js'
-import type { Identity, Name } from '../names.js'
-import type { Voter } from '../voter.js'
-import { lostDecrees } from './b3-and-gaps.js'
+import { type Ballot, compareBallots, sameBallot } from '../ballot.ts'
+import { type Decree, sameDecree } from '../decree.ts'
+import type { DecreeLog } from '../decrees/decree-log.ts'
+import type { ResignReason } from '../election/resigning.ts'
+import { invariant } from '../invariant.ts'
+import type { LegislatorContext } from '../legislator-context.ts'
+import type { LastVote, Refused, Voted } from '../messages.ts'
+import type { Identity, Name } from '../names.ts'
+import type { Voter } from '../voter.ts'
+import { lostDecrees } from './b3-and-gaps.ts'
 import {
   announcePassedTo,
   type BallotInHand,
@@ -16,8 +16,8 @@ import {
   isFreeFrom,
   lacksLastVotes,
   newBallotInHand,
-} from './ballot-in-hand.js'
-import { type Proposal, type Proposed, Proposer } from './proposals.js'
+} from './ballot-in-hand.ts'
+import { type Proposal, type Proposed, Proposer } from './proposals.ts'
 
 /** `checkInvariants` looks at this many numbers above the commit index, so that its cost does not grow with α. */
 const CHECKED_NUMBERS = 16

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { FIGURE_1 } from '../../../../testing/synod/figure-1.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
+import { FIGURE_1 } from '../../../../testing/synod/figure-1.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
 import {
   type BallotOnRecord,
   breaches,
@@ -10,7 +10,7 @@ import {
   figureOf,
   nameOf,
   succeeded,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const names = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const author = { name: nameOf('alpha'), incarnation: 1 }

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -19,8 +19,8 @@ import {
   nameOf,
   type PriestOnRecord,
   type SynodOnRecord,
-} from '../../src/index.js'
-import { BasicProtocol } from '../support/basic-protocol.js'
+} from '../../src/index.ts'
+import { BasicProtocol } from '../support/basic-protocol.ts'
 
 /** A state that the protocol reaches when it takes these choices among the enabled actions. */
 const reached = fc.array(fc.nat({ max: 9_999 }), { minLength: 5, maxLength: 100, size: 'max' }).map((choices) => {

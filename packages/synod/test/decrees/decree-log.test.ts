@@ -1,8 +1,8 @@
-import { readmission } from '../../../../testing/synod/roll-law.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { birthOf, emptyDurableState, LegislatorCore, nameOf } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { presidedOver } from '../support/scenarios.js'
+import { readmission } from '../../../../testing/synod/roll-law.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import { birthOf, emptyDurableState, LegislatorCore, nameOf } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { presidedOver } from '../support/scenarios.ts'
 
 /**
  * What a president may announce as passed, and what those that hear it may take as passed.

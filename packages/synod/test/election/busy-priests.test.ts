@@ -1,7 +1,7 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { TIMING } from '../../src/index.js'
-import type { CoreParliament } from '../support/core-parliament.js'
-import { beat, catchUp, living, pass, presided, presidentOf } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { TIMING } from '../../src/index.ts'
+import type { CoreParliament } from '../support/core-parliament.ts'
+import { beat, catchUp, living, pass, presided, presidentOf } from '../support/scenarios.ts'
 
 /** gamma presides and alpha has just come back, 20 decrees behind. Then gamma is killed. */
 function killedWhileAlphaCatchesUp(): CoreParliament {

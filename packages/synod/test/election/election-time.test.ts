@@ -1,8 +1,8 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { ElectionTime } from '../../src/election/election-backoff.js'
-import { type Message, TIMING } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, presided, presidentOf } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { ElectionTime } from '../../src/election/election-backoff.ts'
+import { type Message, TIMING } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, presided, presidentOf } from '../support/scenarios.ts'
 
 const { electionMs } = TIMING
 

@@ -1,5 +1,5 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { living, pass, rounds } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { living, pass, rounds } from '../support/scenarios.ts'
 
 /** How many ballots an election takes, over many seeds. */
 

@@ -1,8 +1,8 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { nameOf, noEffects, TIMING } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { living, pass, presided, presidentOf, rounds } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import { nameOf, noEffects, TIMING } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { living, pass, presided, presidentOf, rounds } from '../support/scenarios.ts'
 
 describe('section 3.3.1: picking a president', () => {
   test('when all are connected and none hears a president, the last by name of those that hold most stands at once', () => {

@@ -1,4 +1,4 @@
-import { CoreParliament } from '../support/core-parliament.js'
+import { CoreParliament } from '../support/core-parliament.ts'
 
 /** Promises and ballots from before a restart, also with an old copy of the ledger. */
 

@@ -1,8 +1,8 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { LastResort } from '../../src/election/last-resort.js'
-import { nameOf, TIMING } from '../../src/index.js'
-import type { CoreParliament } from '../support/core-parliament.js'
-import { living, presided, presidentOf, rounds } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { LastResort } from '../../src/election/last-resort.ts'
+import { nameOf, TIMING } from '../../src/index.ts'
+import type { CoreParliament } from '../support/core-parliament.ts'
+import { living, presided, presidentOf, rounds } from '../support/scenarios.ts'
 
 const chance = chanceOf(1)
 const presides = (chamber: CoreParliament, name: string) => () => chamber.presidents().join() === name

@@ -1,4 +1,4 @@
-import { CoreParliament } from '../support/core-parliament.js'
+import { CoreParliament } from '../support/core-parliament.ts'
 
 /** A president whose only lasting majority is held up by a large value. Each election would send that value again. */
 

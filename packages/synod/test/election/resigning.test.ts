@@ -1,6 +1,6 @@
-import { DiskPace } from '../../src/disk-pace.js'
-import { type Rivals, type Standing, whoShouldPreside, whyResign } from '../../src/election/resigning.js'
-import { nameOf } from '../../src/index.js'
+import { DiskPace } from '../../src/disk-pace.ts'
+import { type Rivals, type Standing, whoShouldPreside, whyResign } from '../../src/election/resigning.ts'
+import { nameOf } from '../../src/index.ts'
 
 const WELL: Standing = {
   electionMs: 600,

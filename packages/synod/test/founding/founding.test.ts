@@ -6,8 +6,8 @@ import {
   FoundingPriest,
   type Name,
   nameOf,
-} from '../../src/index.js'
-import { FoundingWorld, foundingOf, hears, transcriptOf } from '../support/founding-world.js'
+} from '../../src/index.ts'
+import { FoundingWorld, foundingOf, hears, transcriptOf } from '../support/founding-world.ts'
 
 const [alpha, beta, gamma] = [nameOf('alpha'), nameOf('beta'), nameOf('gamma')]
 

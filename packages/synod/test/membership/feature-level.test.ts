@@ -1,11 +1,11 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { birthOf, messageText, nameOf, type Seat } from '../../src/index.js'
-import type { LegislatorContext } from '../../src/legislator-context.js'
-import { FeatureLevel } from '../../src/membership/feature-level.js'
-import { Rolls } from '../../src/membership/rolls-in-force.js'
-import type { ReplicaProgress } from '../../src/president/replica-progress.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, laterRollOvertakes, pass } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { birthOf, messageText, nameOf, type Seat } from '../../src/index.ts'
+import type { LegislatorContext } from '../../src/legislator-context.ts'
+import { FeatureLevel } from '../../src/membership/feature-level.ts'
+import { Rolls } from '../../src/membership/rolls-in-force.ts'
+import type { ReplicaProgress } from '../../src/president/replica-progress.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, laterRollOvertakes, pass } from '../support/scenarios.ts'
 
 const seat = (name: string, digit: string): Seat => ({
   name: nameOf(name),

@@ -1,7 +1,7 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { birthOf, type Message, TIMING } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, catchUp, late, lose, losesGamma, pass, presidedOver } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { birthOf, type Message, TIMING } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, catchUp, late, lose, losesGamma, pass, presidedOver } from '../support/scenarios.ts'
 
 const OTHERS = ['beta', 'gamma']
 

@@ -1,6 +1,6 @@
-import { birthOf, compareBallots, type Seat } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, catchUp, laterRollOvertakes, lose, losesGamma } from '../support/scenarios.js'
+import { birthOf, compareBallots, type Seat } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, catchUp, laterRollOvertakes, lose, losesGamma } from '../support/scenarios.ts'
 
 const OTHERS = ['beta', 'gamma']
 

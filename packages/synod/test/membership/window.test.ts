@@ -1,6 +1,6 @@
-import { NumberMap } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, catchUp, lose } from '../support/scenarios.js'
+import { NumberMap } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, catchUp, lose } from '../support/scenarios.ts'
 
 const ALPHA = 1_024
 const OTHERS = ['beta', 'delta', 'epsilon'] as const

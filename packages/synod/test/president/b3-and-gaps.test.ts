@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { chanceOf } from '../../../../testing/chance.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
 import {
   type Ballot,
   ballotText,
@@ -13,9 +13,9 @@ import {
   nameOf,
   Roll,
   type Seat,
-} from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { presidedOver } from '../support/scenarios.js'
+} from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { presidedOver } from '../support/scenarios.ts'
 
 const seats: Seat[] = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'].map((name, i) => ({
   name: nameOf(name),

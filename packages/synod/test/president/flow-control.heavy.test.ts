@@ -1,10 +1,10 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { BOUNDS, nameOf, TIMING } from '../../src/index.js'
-import type { LegislatorContext } from '../../src/legislator-context.js'
-import { CatchUpThrottle, CongestionWindow } from '../../src/president/flow-control.js'
-import type { CoreParliament, CoreParliamentOptions } from '../support/core-parliament.js'
-import { presidedOver } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import { BOUNDS, nameOf, TIMING } from '../../src/index.ts'
+import type { LegislatorContext } from '../../src/legislator-context.ts'
+import { CatchUpThrottle, CongestionWindow } from '../../src/president/flow-control.ts'
+import type { CoreParliament, CoreParliamentOptions } from '../support/core-parliament.ts'
+import { presidedOver } from '../support/scenarios.ts'
 
 const KIB = 1_024
 

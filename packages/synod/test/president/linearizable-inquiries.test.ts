@@ -1,5 +1,5 @@
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, catchUp, laterRollOvertakes, lose } from '../support/scenarios.js'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, catchUp, laterRollOvertakes, lose } from '../support/scenarios.ts'
 
 describe('section 3.3.4: inquiries that a majority confirms', () => {
   test('an inquiry is confirmed when a majority answers a beat that was sent after it came', () => {

@@ -1,6 +1,6 @@
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import type { Ballot, Message } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import type { Ballot, Message } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
 
 /** A ballot is told of each decree that passes in another's ballot, by whatever path its priest learns of it. */
 

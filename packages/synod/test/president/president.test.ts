@@ -8,9 +8,9 @@ import {
   type Name,
   nameOf,
   type Seat,
-} from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { late } from '../support/scenarios.js'
+} from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { late } from '../support/scenarios.ts'
 
 test.each(['looks at the clock first', 'is heard with its beats first', 'is heard with its ballots first'])(
   'a president that is deposed while it sleeps, and %s when it wakes, passes and confirms nothing',

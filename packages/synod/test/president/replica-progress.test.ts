@@ -1,8 +1,8 @@
-import { chanceOf } from '../../../../testing/chance.js'
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import type { Event } from '../../src/events.js'
-import type { CoreParliament } from '../support/core-parliament.js'
-import { beat, lose, presidedOver } from '../support/scenarios.js'
+import { chanceOf } from '../../../../testing/chance.ts'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import type { Event } from '../../src/events.ts'
+import type { CoreParliament } from '../support/core-parliament.ts'
+import { beat, lose, presidedOver } from '../support/scenarios.ts'
 
 describe('a priest far behind', () => {
   /** alpha presides, and gamma has missed so many decrees that it lags. */

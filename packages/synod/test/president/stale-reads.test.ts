@@ -1,5 +1,5 @@
-import type { CoreParliament } from '../support/core-parliament.js'
-import { beat, late, presidedOver } from '../support/scenarios.js'
+import type { CoreParliament } from '../support/core-parliament.ts'
+import { beat, late, presidedOver } from '../support/scenarios.ts'
 
 // In each schedule alpha believes that it presides, although gamma has passed a write. A read at alpha may stay
 // unanswered, but must not be confirmed as of a decree before that write.

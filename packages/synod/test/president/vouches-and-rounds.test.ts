@@ -1,6 +1,6 @@
-import { type Ballot, birthOf, type Identity } from '../../src/index.js'
-import { CoreParliament } from '../support/core-parliament.js'
-import { beat, lose, presidedOver } from '../support/scenarios.js'
+import { type Ballot, birthOf, type Identity } from '../../src/index.ts'
+import { CoreParliament } from '../support/core-parliament.ts'
+import { beat, lose, presidedOver } from '../support/scenarios.ts'
 
 const TAG = 1_000
 

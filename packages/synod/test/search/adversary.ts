@@ -1,8 +1,8 @@
-import type { Chance } from './chance.js'
-import { Disturbances } from './disturbances.js'
-import type { Letter, Priest } from './priest.js'
-import type { Run } from './run.js'
-import type { LetterType } from './schedule.js'
+import type { Chance } from './chance.ts'
+import { Disturbances } from './disturbances.ts'
+import type { Letter, Priest } from './priest.ts'
+import type { Run } from './run.ts'
+import type { LetterType } from './schedule.ts'
 
 /**
  * Something that the adversary can hold up: one direction of a link, or a priest's disk, law or clock. No work waits in

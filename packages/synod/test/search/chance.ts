@@ -1,4 +1,4 @@
-import { chanceOf } from '../../../../testing/chance.js'
+import { chanceOf } from '../../../../testing/chance.ts'
 
 /** The random choices of a search. The same seed gives the same choices. */
 export class Chance {

@@ -1,7 +1,7 @@
-import type { Chance } from './chance.js'
-import type { Priest } from './priest.js'
-import type { Run } from './run.js'
-import type { ActKind } from './schedule.js'
+import type { Chance } from './chance.ts'
+import type { Priest } from './priest.ts'
+import type { Run } from './run.ts'
+import type { ActKind } from './schedule.ts'
 
 /**
  * Makes the things happen that wait in no queue: time, requests and faults. Each run draws its own weights, and leaves

@@ -1,4 +1,4 @@
-import { type Ballot, ballotText, type Effects, type Event, lastOf, type Name, type Run } from '../../src/index.js'
+import { type Ballot, ballotText, type Effects, type Event, lastOf, type Name, type Run } from '../../src/index.ts'
 
 /**
  * Checks that a priest knows that a decree has passed, and is not merely right. A guess is nearly always right, since

@@ -9,8 +9,8 @@ import {
   type LegislatorCore,
   type Petition,
   type Tag,
-} from '../../src/index.js'
-import type { Watcher } from '../support/watcher.js'
+} from '../../src/index.ts'
+import type { Watcher } from '../support/watcher.ts'
 
 /** The state of the parliament when a read reached its first priest. */
 export interface Moment {

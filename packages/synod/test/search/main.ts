@@ -2,11 +2,11 @@ import { fork } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import type { Failure } from './run.js'
-import { type Schedule, unpacked } from './schedule.js'
-import { Search } from './search.js'
-import { shrink } from './shrink.js'
-import { reportOf, storyOf } from './story.js'
+import type { Failure } from './run.ts'
+import { type Schedule, unpacked } from './schedule.ts'
+import { Search } from './search.ts'
+import { shrink } from './shrink.ts'
+import { reportOf, storyOf } from './story.ts'
 
 const USAGE = `Usage: npm run search -- [--minutes N] [--workers N] [--seed N] [--no-step-checks]
        npm run search -- --replay=SCHEDULE

@@ -1,5 +1,5 @@
-import type { Chance } from './chance.js'
-import type { Setup } from './schedule.js'
+import type { Chance } from './chance.ts'
+import type { Setup } from './schedule.ts'
 
 export interface Kind {
   /** Its share of the runs. */

@@ -1,4 +1,4 @@
-import { RollLaw, raise, readmission, rollStep } from '../../../../testing/synod/roll-law.js'
+import { RollLaw, raise, readmission, rollStep } from '../../../../testing/synod/roll-law.ts'
 import {
   type Birth,
   type Decree,
@@ -13,12 +13,12 @@ import {
   noticeText,
   type Seat,
   type Vouch,
-} from '../../src/index.js'
-import { MemoryLedger } from '../support/memory-ledger.js'
-import type { Watcher } from '../support/watcher.js'
-import { Grounds } from './grounds.js'
-import type { Guarantees, Moment } from './guarantees.js'
-import { type Setup, speaksAsVoter } from './schedule.js'
+} from '../../src/index.ts'
+import { MemoryLedger } from '../support/memory-ledger.ts'
+import type { Watcher } from '../support/watcher.ts'
+import { Grounds } from './grounds.ts'
+import type { Guarantees, Moment } from './guarantees.ts'
+import { type Setup, speaksAsVoter } from './schedule.ts'
 
 /** A message on its way. Besides those of the core, priests send each other forwarded reads and snapshots. */
 export interface Letter {

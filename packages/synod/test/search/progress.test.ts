@@ -1,5 +1,5 @@
-import { Run } from './run.js'
-import type { LetterType, Setup } from './schedule.js'
+import { Run } from './run.ts'
+import type { LetterType, Setup } from './schedule.ts'
 
 const SETUP: Setup = {
   founders: 3,

@@ -1,7 +1,7 @@
-import { holdsDecree, legislatorText, type Seat } from '../../src/index.js'
-import type { Priest } from './priest.js'
-import type { ActKind } from './schedule.js'
-import type { World } from './world.js'
+import { holdsDecree, legislatorText, type Seat } from '../../src/index.ts'
+import type { Priest } from './priest.ts'
+import type { ActKind } from './schedule.ts'
+import type { World } from './world.ts'
 
 /** How long a parliament may take to recover, ms. Its election timeout may have grown to 2.4 s. */
 const PROGRESS_MS = 30_000

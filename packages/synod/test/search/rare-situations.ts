@@ -1,5 +1,5 @@
-import type { Chance } from './chance.js'
-import type { Schedule } from './schedule.js'
+import type { Chance } from './chance.ts'
+import type { Schedule } from './schedule.ts'
 
 /** A situation that some run has reached, by the first `length` acts of `schedule`. */
 interface Reached {

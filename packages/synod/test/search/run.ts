@@ -1,6 +1,6 @@
-import { checkProgress } from './progress.js'
-import type { Act, ActKind, LetterType, Schedule, Setup } from './schedule.js'
-import { World } from './world.js'
+import { checkProgress } from './progress.ts'
+import type { Act, ActKind, LetterType, Schedule, Setup } from './schedule.ts'
+import { World } from './world.ts'
 
 /** A schedule that makes a check fail in its last act. */
 export interface Failure extends Schedule {

@@ -1,5 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
-import type { Bounds, Message } from '../../src/index.js'
+import type { Bounds, Message } from '../../src/index.ts'
 
 /** Everything that determines a run. Playing a schedule needs no random numbers. */
 export interface Schedule {

@@ -1,10 +1,10 @@
-import { LastVotes } from '../../src/index.js'
-import { Readmission } from '../../src/membership/readmission.js'
-import { type Failure, replay } from './run.js'
-import { packed, unpacked } from './schedule.js'
-import { Search } from './search.js'
-import { shrink } from './shrink.js'
-import { reportOf } from './story.js'
+import { LastVotes } from '../../src/index.ts'
+import { Readmission } from '../../src/membership/readmission.ts'
+import { type Failure, replay } from './run.ts'
+import { packed, unpacked } from './schedule.ts'
+import { Search } from './search.ts'
+import { shrink } from './shrink.ts'
+import { reportOf } from './story.ts'
 
 const SEED = 1
 /** They take about 30 s. `npm run search` makes more, from fresh seeds. */

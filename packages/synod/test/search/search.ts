@@ -5,12 +5,12 @@
  * check the outcome. adversary.ts and disturbances.ts choose the acts of one run, and this file chooses where each run
  * begins.
  */
-import { Adversary } from './adversary.js'
-import { Chance } from './chance.js'
-import { drawSetup, KINDS } from './parliaments.js'
-import { RareSituations } from './rare-situations.js'
-import { type Failure, Run } from './run.js'
-import { reportSituations } from './situations.js'
+import { Adversary } from './adversary.ts'
+import { Chance } from './chance.ts'
+import { drawSetup, KINDS } from './parliaments.ts'
+import { RareSituations } from './rare-situations.ts'
+import { type Failure, Run } from './run.ts'
+import { reportSituations } from './situations.ts'
 
 /**
  * How many steps the adversary takes for each priest, in a run from the founding. A run that goes on from another takes

@@ -1,5 +1,5 @@
-import { type Failure, replay } from './run.js'
-import type { Schedule, Setup } from './schedule.js'
+import { type Failure, replay } from './run.ts'
+import type { Schedule, Setup } from './schedule.ts'
 
 const SIMPLER_SETUPS: readonly Partial<Setup>[] = [
   { bounds: {} },

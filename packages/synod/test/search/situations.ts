@@ -1,6 +1,6 @@
-import { type Ballot, compareBallots, type Effects, type Event, lastOf, type Message } from '../../src/index.js'
-import type { Priest } from './priest.js'
-import type { World } from './world.js'
+import { type Ballot, compareBallots, type Effects, type Event, lastOf, type Message } from '../../src/index.ts'
+import type { Priest } from './priest.ts'
+import type { World } from './world.ts'
 
 /**
  * Reports three situations for each step of a core, as hashes: the kind of that step, how the priests stand to each

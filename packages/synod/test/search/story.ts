@@ -1,5 +1,5 @@
-import { type Failure, replay } from './run.js'
-import { packed, type Schedule } from './schedule.js'
+import { type Failure, replay } from './run.ts'
+import { packed, type Schedule } from './schedule.ts'
 
 /** A parliament that makes no progress repeats itself for thousands of lines, so a story keeps only these. */
 const FIRST_LINES = 400

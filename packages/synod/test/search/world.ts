@@ -1,4 +1,4 @@
-import { want } from '../../../../testing/synod/roll-law.js'
+import { want } from '../../../../testing/synod/roll-law.ts'
 import {
   type Ballot,
   type Birth,
@@ -11,11 +11,11 @@ import {
   type Name,
   type Seat,
   stepChecks,
-} from '../../src/index.js'
-import { Watcher } from '../support/watcher.js'
-import { Guarantees, type Moment } from './guarantees.js'
-import { type Letter, Priest, type Surroundings } from './priest.js'
-import { type Act, type LetterType, type Setup, speaksAsVoter } from './schedule.js'
+} from '../../src/index.ts'
+import { Watcher } from '../support/watcher.ts'
+import { Guarantees, type Moment } from './guarantees.ts'
+import { type Letter, Priest, type Surroundings } from './priest.ts'
+import { type Act, type LetterType, type Setup, speaksAsVoter } from './schedule.ts'
 
 /** The messages from one priest to another, or to itself. */
 export interface Link {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { foundingBallotText, nameOf } from '../../src/index.js'
-import { durableSum, FoundingWorld } from '../support/founding-world.js'
+import { foundingBallotText, nameOf } from '../../src/index.ts'
+import { durableSum, FoundingWorld } from '../support/founding-world.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const OTHER_ROLLS = [NAMES, ['alpha', 'beta'], ['beta', 'gamma'], ['gamma']]

@@ -1,4 +1,4 @@
-import { decreeOf } from '../../../../testing/synod/transcript.js'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -12,7 +12,7 @@ import {
   type SlipOnRecord,
   type SynodOnRecord,
   sameBallot,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 type Ledger = { -readonly [K in keyof PriestOnRecord]: PriestOnRecord[K] }
 type OnRecord = BallotOnRecord & { readonly voters: Set<string> }

@@ -1,6 +1,6 @@
-import { decreeOf } from '../../../../testing/synod/transcript.js'
-import { type Ballot, ballotText, type Message } from '../../src/index.js'
-import { type Letter, type ScriptedOptions, ScriptedParliament } from './scripted-parliament.js'
+import { decreeOf } from '../../../../testing/synod/transcript.ts'
+import { type Ballot, ballotText, type Message } from '../../src/index.ts'
+import { type Letter, type ScriptedOptions, ScriptedParliament } from './scripted-parliament.ts'
 
 /**
  * The random number of a priest that waits long before it stands, so that only the priests stand that the test names.

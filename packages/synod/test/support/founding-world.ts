@@ -15,9 +15,9 @@ import {
   type LedgerRecord,
   type Name,
   nameOf,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
-import '../../../../testing/synod/transcript.js'
+import '../../../../testing/synod/transcript.ts'
 
 const LAW = { name: 'kv', version: 1 }
 

@@ -9,7 +9,7 @@ import {
   holdsDecree,
   type LedgerRecord,
   replacesEntry,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 /** What an opened ledger holds. */
 export interface Opened {

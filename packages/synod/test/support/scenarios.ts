@@ -1,6 +1,6 @@
-import { TIMING } from '../../src/index.js'
-import { CoreParliament, type CoreParliamentOptions } from './core-parliament.js'
-import type { Letter } from './scripted-parliament.js'
+import { TIMING } from '../../src/index.ts'
+import { CoreParliament, type CoreParliamentOptions } from './core-parliament.ts'
+import type { Letter } from './scripted-parliament.ts'
 
 /** A parliament in which alpha presides over beta and gamma, and one decree has passed. */
 export function presidedOver(options: CoreParliamentOptions = {}): CoreParliament {

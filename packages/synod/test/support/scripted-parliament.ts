@@ -1,5 +1,5 @@
-import { RollLaw, raise, readmission, rollStep } from '../../../../testing/synod/roll-law.js'
-import { decreeOf, Transcript } from '../../../../testing/synod/transcript.js'
+import { RollLaw, raise, readmission, rollStep } from '../../../../testing/synod/roll-law.ts'
+import { decreeOf, Transcript } from '../../../../testing/synod/transcript.ts'
 import {
   type Bounds,
   ballotText,
@@ -21,9 +21,9 @@ import {
   TIMING,
   type Timing,
   type Transit,
-} from '../../src/index.js'
-import { MemoryLedger } from './memory-ledger.js'
-import { Watcher } from './watcher.js'
+} from '../../src/index.ts'
+import { MemoryLedger } from './memory-ledger.ts'
+import { Watcher } from './watcher.ts'
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 /** Decrees in one page given to one who catches up. */

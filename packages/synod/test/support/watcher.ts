@@ -1,4 +1,4 @@
-import { RollLaw } from '../../../../testing/synod/roll-law.js'
+import { RollLaw } from '../../../../testing/synod/roll-law.ts'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -20,7 +20,7 @@ import {
   sameDecree,
   sameLegislator,
   type VoteRun,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const key = (who: Identity): string => `${who.name}@${who.birth}`
 

@@ -1,6 +1,6 @@
 import { withoutControls } from '@paxon/law'
-import { LEASES_NAMED_MAX } from '../limits.js'
-import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.js'
+import { LEASES_NAMED_MAX } from '../limits.ts'
+import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.ts'
 
 /** Merges the priests' client reports into one list, and joins it with locks. Shared by commands and the console. */
 

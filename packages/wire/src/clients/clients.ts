@@ -1,9 +1,9 @@
 import { cutText, withoutControls } from '@paxon/law'
 import * as z from 'zod'
-import { textOf, utf8 } from '../bytes.js'
-import { BadFrame } from '../frame.js'
-import { CLIENT_WORD_CHARS_MAX } from '../limits.js'
-import { numberSchema, onFirstUse, parseHeadAs } from '../schemas.js'
+import { textOf, utf8 } from '../bytes.ts'
+import { BadFrame } from '../frame.ts'
+import { CLIENT_WORD_CHARS_MAX } from '../limits.ts'
+import { numberSchema, onFirstUse, parseHeadAs } from '../schemas.ts'
 
 /** A priest's report on its clients, sent as the body of a status reply. `client-list.ts` merges several reports. */
 

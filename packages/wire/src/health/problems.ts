@@ -1,10 +1,10 @@
 import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
-import { sizeText } from '../amount-texts.js'
-import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
-import { showInvisible } from '../error-codes.js'
-import { rollOf, standingOf } from './roll-standing.js'
-import { type Sighting, type Told, toldIn } from './sightings.js'
+import { sizeText } from '../amount-texts.ts'
+import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.ts'
+import { showInvisible } from '../error-codes.ts'
+import { rollOf, standingOf } from './roll-standing.ts'
+import { type Sighting, type Told, toldIn } from './sightings.ts'
 
 /** The section of the runbook for each kind of problem. */
 export const PROBLEM_SECTIONS = {

@@ -1,6 +1,6 @@
 import { LIVE_LEVEL } from '@paxon/law'
-import { isChangeWaiting, type RollState } from '../roll-state.js'
-import { type Sighting, type Told, toldIn } from './sightings.js'
+import { isChangeWaiting, type RollState } from '../roll-state.ts'
+import { type Sighting, type Told, toldIn } from './sightings.ts'
 
 // Derives the state of the roll (membership) and of `--hold-level` from the statuses of several priests.
 

@@ -1,4 +1,4 @@
-import type { PriestStatus } from '../citizen-messages.js'
+import type { PriestStatus } from '../citizen-messages.ts'
 
 /** The status of a priest that answered. `absent` is whether it has been set to absent. */
 export type Told = PriestStatus & { readonly absent: boolean; readonly parliament: string | null }

@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../error-codes.js'
-import { DISK_RESERVE_BYTES } from '../limits.js'
-import { majorityOf } from '../roll-state.js'
+import type { ErrorCode } from '../error-codes.ts'
+import { DISK_RESERVE_BYTES } from '../limits.ts'
+import { majorityOf } from '../roll-state.ts'
 import {
   absenceOf,
   founderProblems,
@@ -18,9 +18,9 @@ import {
   runbookAt,
   storeProblems,
   strayProblems,
-} from './problems.js'
-import { changeOf, holdTexts, rollOf, standingOf } from './roll-standing.js'
-import { majorityIn, misses, type Sighting, seatedIn, type Told, toldIn } from './sightings.js'
+} from './problems.ts'
+import { changeOf, holdTexts, rollOf, standingOf } from './roll-standing.ts'
+import { majorityIn, misses, type Sighting, seatedIn, type Told, toldIn } from './sightings.ts'
 
 /** The result of a trial write, proposed to test whether writes pass. */
 export type Trial =

@@ -1,5 +1,5 @@
-import { utf8 } from '../bytes.js'
-import { showInvisible } from '../error-codes.js'
+import { utf8 } from '../bytes.ts'
+import { showInvisible } from '../error-codes.ts'
 
 /** Flags by name, without dashes. True is a switch, a list repeats its flag, and false or null omits it. */
 export type ShellFlags = Readonly<Record<string, string | number | boolean | null | readonly string[]>>

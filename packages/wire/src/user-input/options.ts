@@ -1,5 +1,5 @@
-import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from '../error-codes.js'
-import { nearestName } from './spelling.js'
+import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from '../error-codes.ts'
+import { nearestName } from './spelling.ts'
 
 // Run-time checks of API arguments, for callers without type checking. Each error names the argument.
 

@@ -1,5 +1,5 @@
-import { decoded } from '../bytes.js'
-import { showInvisible } from '../error-codes.js'
+import { decoded } from '../bytes.ts'
+import { showInvisible } from '../error-codes.ts'
 
 /**
  * Parses text that people write in settings, files and arguments, tolerating the variations that editors, Windows and

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
-import { joined, message, reply, request } from '../../../../testing/wire/arbitraries.js'
-import { messageOf } from '../../../../testing/wire/builders.js'
+import { joined, message, reply, request } from '../../../../testing/wire/arbitraries.ts'
+import { messageOf } from '../../../../testing/wire/builders.ts'
 import {
   decodeFrame,
   decodePeerFrame,
@@ -11,7 +11,7 @@ import {
   encodeReplies,
   encodeRequests,
   utf8,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 /** Values of the wrong type, and of the right one but out of range. */
 const wrong = fc.oneof(

@@ -7,8 +7,8 @@ import {
   proofMessage,
   reply,
   request,
-} from '../../../../testing/wire/arbitraries.js'
-import { heapInUse } from '../../../../testing/wire/hostile-frames.js'
+} from '../../../../testing/wire/arbitraries.ts'
+import { heapInUse } from '../../../../testing/wire/hostile-frames.ts'
 import {
   BadFrame,
   decodeGodMessage,
@@ -24,7 +24,7 @@ import {
   encodeProofMessage,
   encodeReplies,
   encodeRequests,
-} from '../../src/index.js'
+} from '../../src/index.ts'
 
 const DECODERS = [
   decodeHello,

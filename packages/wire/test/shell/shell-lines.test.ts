@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { commandLine, shellWord, showInvisible } from '../../src/index.js'
+import { commandLine, shellWord, showInvisible } from '../../src/index.ts'
 
 test.each([
   ['sh', ['', "it's $HOME", '=ls', '~', '*', '`id`', 'a\nb', '-\t%s\\n"!\'', '\u001b[2J', 'grün\u00a0🏛', 'a\r']],

@@ -1,7 +1,7 @@
-import { processorMs } from '../../../../testing/cost.js'
-import { joined } from '../../../../testing/wire/arbitraries.js'
-import { messageOf } from '../../../../testing/wire/builders.js'
-import { BadFrame, decodeGodMessage, decodeHello, decodePeerFrame, encodeFrame } from '../../src/index.js'
+import { processorMs } from '../../../../testing/cost.ts'
+import { joined } from '../../../../testing/wire/arbitraries.ts'
+import { messageOf } from '../../../../testing/wire/builders.ts'
+import { BadFrame, decodeGodMessage, decodeHello, decodePeerFrame, encodeFrame } from '../../src/index.ts'
 
 test('a frame with 200,000 invalid values costs no more than its first one', async () => {
   const faults = (count: number) => new Array<number>(count).fill(0)

@@ -1,4 +1,4 @@
-import { nearestName } from '../../src/index.js'
+import { nearestName } from '../../src/index.ts'
 
 describe('the nearest name', () => {
   const NAMES = ['up', 'down', 'god', 'priest', 'decree', 'inquire', 'status', 'absent', 'present', 'logs', 'ledger']

@@ -1,4 +1,4 @@
-import { cleanText, fileJson, fileText, hideCredentials, listOf, quoted } from '../../src/index.js'
+import { cleanText, fileJson, fileText, hideCredentials, listOf, quoted } from '../../src/index.ts'
 
 const utf16 = (text: string) => Buffer.from(text, 'utf16le')
 

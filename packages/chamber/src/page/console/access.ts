@@ -1,4 +1,4 @@
-import { addressFields, hrefOf, routeNow } from './route.js'
+import { addressFields, hrefOf, routeNow } from './route.ts'
 
 /** The credentials in a link that a command printed. */
 export interface Credentials {

@@ -1,8 +1,8 @@
 import { SAMPLE_MS } from '@paxon/wire'
 import Plot from 'uplot'
-import type { Curve } from '../../live/hour.js'
-import type { Marks, Span } from '../../live/hour-marks.js'
-import { clockText } from '../../live/value-texts.js'
+import type { Curve } from '../../live/hour.ts'
+import type { Marks, Span } from '../../live/hour-marks.ts'
+import { clockText } from '../../live/value-texts.ts'
 
 // Draws the charts of the last hour with uPlot. Equal margins align their time axes.
 

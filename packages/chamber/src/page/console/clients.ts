@@ -7,17 +7,17 @@ import {
   runbookAt,
   sizeText,
 } from '@paxon/wire'
-import { flooderOf, idOf, type RatedClient } from '../../live/account-use.js'
-import type { Follower } from '../../live/follower.js'
-import { ROWS } from '../../live/keys.js'
-import type { RatedList, UseReading } from '../../live/use-reading.js'
-import { countOf, countText, oneLine } from '../../live/value-texts.js'
-import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.js'
-import { AccountsPanel } from './accounts.js'
-import { pageTurns } from './list-view.js'
-import { link, noteRoute, type Route, runbookLink } from './route.js'
-import { askToSlowClient } from './slow-down.js'
-import { RATES, rateCells, warning } from './teams.js'
+import { flooderOf, idOf, type RatedClient } from '../../live/account-use.ts'
+import type { Follower } from '../../live/follower.ts'
+import { ROWS } from '../../live/keys.ts'
+import type { RatedList, UseReading } from '../../live/use-reading.ts'
+import { countOf, countText, oneLine } from '../../live/value-texts.ts'
+import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.ts'
+import { AccountsPanel } from './accounts.ts'
+import { pageTurns } from './list-view.ts'
+import { link, noteRoute, type Route, runbookLink } from './route.ts'
+import { askToSlowClient } from './slow-down.ts'
+import { RATES, rateCells, warning } from './teams.ts'
 
 // The Clients tab, and the overview's list of the busiest clients.
 

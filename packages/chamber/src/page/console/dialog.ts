@@ -1,6 +1,6 @@
 import { messageOf } from '@paxon/wire'
-import { oneLine } from '../../live/value-texts.js'
-import { breakable, button, byId, type Child, html } from '../elements.js'
+import { oneLine } from '../../live/value-texts.ts'
+import { breakable, button, byId, type Child, html } from '../elements.ts'
 
 /** Opens a modal dialog. Escape closes it and restores the focus. */
 export function openDialog(title: string, ...children: readonly Child[]): HTMLDialogElement {

@@ -1,7 +1,7 @@
 import { withoutControls } from '@paxon/law'
-import { type DiffLine, excerptOf, lineDifference } from '../../live/line-difference.js'
-import { countText } from '../../live/value-texts.js'
-import { button, html, remark } from '../elements.js'
+import { type DiffLine, excerptOf, lineDifference } from '../../live/line-difference.ts'
+import { countText } from '../../live/value-texts.ts'
+import { button, html, remark } from '../elements.ts'
 
 /** Values with more characters are diffed only on request, since a page of such diffs would take seconds. */
 const LETTERS_AT_ONCE = 50_000

@@ -1,9 +1,9 @@
 import { STORE_WARN_PERCENT, sizeText, timeText } from '@paxon/wire'
-import type { Follower } from '../../live/follower.js'
-import { HAPPENINGS_MAX, type Happening, storeOf } from '../../live/history.js'
-import { countOf } from '../../live/value-texts.js'
-import { byId, html, patch, remark } from '../elements.js'
-import { quotaBar } from './teams.js'
+import type { Follower } from '../../live/follower.ts'
+import { HAPPENINGS_MAX, type Happening, storeOf } from '../../live/history.ts'
+import { countOf } from '../../live/value-texts.ts'
+import { byId, html, patch, remark } from '../elements.ts'
+import { quotaBar } from './teams.ts'
 
 // The overview's panels for store usage and recent events.
 

@@ -1,13 +1,13 @@
 import { SAMPLE_MS, SAMPLED_MS, sizeText } from '@paxon/wire'
-import type { Follower } from '../../live/follower.js'
-import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
-import type { Marks, Span } from '../../live/hour-marks.js'
-import type { HourReading } from '../../live/hour-reading.js'
-import type { LivePriest } from '../../live/live-scene.js'
-import { clockText, countText } from '../../live/value-texts.js'
-import { asSentence } from '../../scene/explain.js'
-import { byId, html, patch, remark } from '../elements.js'
-import { drawLanes, drawLines, type Line, MARGINS, type Scale, spanOf } from './chart.js'
+import type { Follower } from '../../live/follower.ts'
+import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.ts'
+import type { Marks, Span } from '../../live/hour-marks.ts'
+import type { HourReading } from '../../live/hour-reading.ts'
+import type { LivePriest } from '../../live/live-scene.ts'
+import { clockText, countText } from '../../live/value-texts.ts'
+import { asSentence } from '../../scene/explain.ts'
+import { byId, html, patch, remark } from '../elements.ts'
+import { drawLanes, drawLines, type Line, MARGINS, type Scale, spanOf } from './chart.ts'
 
 const COLOURS = 9
 const SPANS = { '1 hour': SAMPLED_MS, '15 min': 900_000, '5 min': 300_000 }

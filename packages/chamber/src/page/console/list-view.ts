@@ -1,12 +1,12 @@
 import { reachesInto } from '@paxon/law'
 import { systemClock } from '@paxon/messenger'
-import type { Follower } from '../../live/follower.js'
-import { hasOwnLaw, pauseOf } from '../../live/live-scene.js'
-import { RefreshedAnswer } from '../../live/refreshed-answer.js'
-import { mayWrite, topFolders } from '../../live/team.js'
-import { oneLine } from '../../live/value-texts.js'
-import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
-import { link, noteRoute, type Route } from './route.js'
+import type { Follower } from '../../live/follower.ts'
+import { hasOwnLaw, pauseOf } from '../../live/live-scene.ts'
+import { RefreshedAnswer } from '../../live/refreshed-answer.ts'
+import { mayWrite, topFolders } from '../../live/team.ts'
+import { oneLine } from '../../live/value-texts.ts'
+import { button, byId, type Child, html, patch, remark, table } from '../elements.ts'
+import { link, noteRoute, type Route } from './route.ts'
 
 const RETRY_MS = 2_000
 

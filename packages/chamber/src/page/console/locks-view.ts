@@ -9,17 +9,17 @@ import {
   timeText,
   withClients,
 } from '@paxon/wire'
-import type { Follower } from '../../live/follower.js'
-import { ROWS } from '../../live/keys.js'
-import { pauseOf } from '../../live/live-scene.js'
-import { RefreshedAnswer } from '../../live/refreshed-answer.js'
-import { mayWrite } from '../../live/team.js'
-import { CLIENTS_MS } from '../../live/use-reading.js'
-import { countText, oneLine } from '../../live/value-texts.js'
-import { breakable, button, type Child, html, remark, table } from '../elements.js'
-import { clientLink, untoldNotes } from './clients.js'
-import { askFirst } from './dialog.js'
-import { ListView } from './list-view.js'
+import type { Follower } from '../../live/follower.ts'
+import { ROWS } from '../../live/keys.ts'
+import { pauseOf } from '../../live/live-scene.ts'
+import { RefreshedAnswer } from '../../live/refreshed-answer.ts'
+import { mayWrite } from '../../live/team.ts'
+import { CLIENTS_MS } from '../../live/use-reading.ts'
+import { countText, oneLine } from '../../live/value-texts.ts'
+import { breakable, button, type Child, html, remark, table } from '../elements.ts'
+import { clientLink, untoldNotes } from './clients.ts'
+import { askFirst } from './dialog.ts'
+import { ListView } from './list-view.ts'
 
 /** The most holders, and the most waiters, listed per lock. */
 const NAMED_MAX = 20

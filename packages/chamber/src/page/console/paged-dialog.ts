@@ -1,7 +1,7 @@
 import { messageOf } from '@paxon/wire'
-import { oneLine } from '../../live/value-texts.js'
-import { button, type Child, html, patch, remark } from '../elements.js'
-import { openDialog } from './dialog.js'
+import { oneLine } from '../../live/value-texts.ts'
+import { button, type Child, html, patch, remark } from '../elements.ts'
+import { openDialog } from './dialog.ts'
 
 const ITEMS_SHOWN = 20
 

@@ -8,16 +8,16 @@ import {
   readFolderPast,
   readKeyPast,
   valueBefore,
-} from '../../live/key-history.js'
-import { changeKey } from '../../live/keys.js'
-import { verbOf } from '../../live/recent-writes.js'
-import { mayWrite, type Viewer } from '../../live/team.js'
-import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
-import { button, type Child, html, remark } from '../elements.js'
-import { askFirst } from './dialog.js'
-import { difference } from './difference.js'
-import { PagedDialog } from './paged-dialog.js'
-import { showUndo } from './undo.js'
+} from '../../live/key-history.ts'
+import { changeKey } from '../../live/keys.ts'
+import { verbOf } from '../../live/recent-writes.ts'
+import { mayWrite, type Viewer } from '../../live/team.ts'
+import { authorText, countText, dateText, oneLine } from '../../live/value-texts.ts'
+import { button, type Child, html, remark } from '../elements.ts'
+import { askFirst } from './dialog.ts'
+import { difference } from './difference.ts'
+import { PagedDialog } from './paged-dialog.ts'
+import { showUndo } from './undo.ts'
 
 // The dialogs for key history, folder history and deleted keys.
 

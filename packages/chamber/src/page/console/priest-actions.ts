@@ -1,8 +1,8 @@
 import { messageOf } from '@paxon/wire'
-import { absenceOf, type LivePriest } from '../../live/live-scene.js'
-import { stateOf } from '../../live/priest-rows.js'
-import type { Drawing } from '../drawing.js'
-import { type MenuItem, showMenu } from '../popup-menu.js'
+import { absenceOf, type LivePriest } from '../../live/live-scene.ts'
+import { stateOf } from '../../live/priest-rows.ts'
+import type { Drawing } from '../drawing.ts'
+import { type MenuItem, showMenu } from '../popup-menu.ts'
 
 const LABELS: Readonly<Record<string, string>> = {
   absent: 'Cut it off: make it absent',

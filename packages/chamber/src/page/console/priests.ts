@@ -1,9 +1,9 @@
 import { type Problem, sizeText } from '@paxon/wire'
-import type { Follower } from '../../live/follower.js'
-import { rollOf, stateOf, toneOf } from '../../live/priest-rows.js'
-import { dateText, oneLine } from '../../live/value-texts.js'
-import { shortNumber } from '../../scene/labels.js'
-import { byId, html, patch, remark, table } from '../elements.js'
+import type { Follower } from '../../live/follower.ts'
+import { rollOf, stateOf, toneOf } from '../../live/priest-rows.ts'
+import { dateText, oneLine } from '../../live/value-texts.ts'
+import { shortNumber } from '../../scene/labels.ts'
+import { byId, html, patch, remark, table } from '../elements.ts'
 
 /** @param isWide whether to add the address and role columns */
 export function showPriests(follower: Follower, isWide: boolean): void {

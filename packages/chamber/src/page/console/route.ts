@@ -1,5 +1,5 @@
-import { asSentence } from '../../scene/explain.js'
-import { breakable, type Child, html } from '../elements.js'
+import { asSentence } from '../../scene/explain.ts'
+import { breakable, type Child, html } from '../elements.ts'
 
 /** A location within the console. It is stored in the URL fragment, which browsers do not send to servers. */
 export interface Route {

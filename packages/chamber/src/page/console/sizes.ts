@@ -1,9 +1,9 @@
 import type { Citizen } from '@paxon/citizen'
 import { sizeText } from '@paxon/wire'
-import { type FolderSize, measureFolder, type Size } from '../../live/folder-size.js'
-import { whyOf } from '../../live/follower.js'
-import { countOf, countText, oneLine } from '../../live/value-texts.js'
-import { button, type Child, html, patch, remark, table } from '../elements.js'
+import { type FolderSize, measureFolder, type Size } from '../../live/folder-size.ts'
+import { whyOf } from '../../live/follower.ts'
+import { countOf, countText, oneLine } from '../../live/value-texts.ts'
+import { button, type Child, html, patch, remark, table } from '../elements.ts'
 
 interface Measurement {
   readonly prefix: string

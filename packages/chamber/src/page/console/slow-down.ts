@@ -1,12 +1,12 @@
 import { type Account, Citizen } from '@paxon/citizen'
 import { type ListedClient, messageOf } from '@paxon/wire'
-import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.js'
-import type { Follower } from '../../live/follower.js'
-import { circumstancesOf } from '../../live/use-reading.js'
-import { oneLine } from '../../live/value-texts.js'
-import { button, html, remark } from '../elements.js'
-import { askFirst, openDialog } from './dialog.js'
-import { hrefOf } from './route.js'
+import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.ts'
+import type { Follower } from '../../live/follower.ts'
+import { circumstancesOf } from '../../live/use-reading.ts'
+import { oneLine } from '../../live/value-texts.ts'
+import { button, html, remark } from '../elements.ts'
+import { askFirst, openDialog } from './dialog.ts'
+import { hrefOf } from './route.ts'
 
 // The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
 

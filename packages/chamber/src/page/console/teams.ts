@@ -1,12 +1,12 @@
 import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
-import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.js'
-import type { Follower } from '../../live/follower.js'
-import { storeOf } from '../../live/history.js'
-import { type RefusedTeam, refusalText } from '../../live/refused-writes.js'
-import { countText, oneLine } from '../../live/value-texts.js'
-import { asSentence } from '../../scene/explain.js'
-import { byId, type Child, html, patch, remark } from '../elements.js'
-import { link } from './route.js'
+import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.ts'
+import type { Follower } from '../../live/follower.ts'
+import { storeOf } from '../../live/history.ts'
+import { type RefusedTeam, refusalText } from '../../live/refused-writes.ts'
+import { countText, oneLine } from '../../live/value-texts.ts'
+import { asSentence } from '../../scene/explain.ts'
+import { byId, type Child, html, patch, remark } from '../elements.ts'
+import { link } from './route.ts'
 
 // The overview's panel of team usage and limits, and the rate cells shared by the account and client tables.
 

@@ -11,11 +11,11 @@ import {
   writePlan,
 } from '@paxon/citizen'
 import { messageOf } from '@paxon/wire'
-import { countText, oneLine } from '../../live/value-texts.js'
-import { button, type Child, html, remark } from '../elements.js'
-import { reopen } from './dialog.js'
-import { difference } from './difference.js'
-import { PagedDialog } from './paged-dialog.js'
+import { countText, oneLine } from '../../live/value-texts.ts'
+import { button, type Child, html, remark } from '../elements.ts'
+import { reopen } from './dialog.ts'
+import { difference } from './difference.ts'
+import { PagedDialog } from './paged-dialog.ts'
 
 export interface UndoWish {
   readonly what: Watched

@@ -1,10 +1,10 @@
-import type { Banner } from '../../live/banner.js'
-import type { Follower } from '../../live/follower.js'
-import type { Advice } from '../../live/reach-advice.js'
-import { oneLine } from '../../live/value-texts.js'
-import { asSentence } from '../../scene/explain.js'
-import { byId, html, patch } from '../elements.js'
-import { runbookLink } from './route.js'
+import type { Banner } from '../../live/banner.ts'
+import type { Follower } from '../../live/follower.ts'
+import type { Advice } from '../../live/reach-advice.ts'
+import { oneLine } from '../../live/value-texts.ts'
+import { asSentence } from '../../scene/explain.ts'
+import { byId, html, patch } from '../elements.ts'
+import { runbookLink } from './route.ts'
 
 // Shows the parliament's id and hosts above every view.
 
