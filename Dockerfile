@@ -8,7 +8,7 @@ COPY bin bin
 COPY docs/operations/RUNBOOK.md docs/operations/
 COPY packages packages
 RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
-  && node scripts/build-package.js && npm prune --omit=dev --ignore-scripts
+  && node scripts/build-package.ts && npm prune --omit=dev --ignore-scripts
 # Remove what only compilers, debuggers and browsers read, and binaries for other platforms. The scoped packages stay,
 # since a law that is added to the image may import them.
 RUN rm -rf packages/*/src packages/*/test packages/*/tsconfig.json docs scripts node_modules/zod/src dist/browser dist/cjs dist/types \

@@ -1,4 +1,3 @@
-/** @jest-config-loader esbuild-register */
 import type { Config } from 'jest'
 
 /**
@@ -89,9 +88,8 @@ const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites
     '^paxon$': '<rootDir>/packages/parliament/src/library.ts',
     '^paxon/([a-z-]+)$': '<rootDir>/packages/parliament/src/entries/$1.ts',
     '^@paxon/([a-z]+)$': '<rootDir>/packages/$1/src/index.ts',
-    '^(\\.{1,2}/.*)\\.js$': '$1',
   },
-  modulePathIgnorePatterns: ['<rootDir>/dist/', '<rootDir>/packages/[a-z]+/dist/'],
+  modulePathIgnorePatterns: ['<rootDir>/dist/'],
 }))
 
 const config: Config = {

@@ -17,7 +17,7 @@ module.exports = {
 }
 
 function builtFormat() {
-  const path = join(__dirname, 'packages/parliament/dist/output/log-format.js')
+  const path = join(__dirname, 'packages/parliament/src/output/log-format.ts')
   return existsSync(path) ? require(path).prettyOptions() : {}
 }
 

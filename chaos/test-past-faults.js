@@ -75,7 +75,7 @@ function tryFault(fault) {
  */
 function runTests(selected) {
   const files = selected.map(({ test }) => test[0])
-  const build = files.some((file) => NEEDS_BUILD.test(file)) ? node('scripts/prepare.js') : null
+  const build = files.some((file) => NEEDS_BUILD.test(file)) ? node('scripts/prepare.ts') : null
   if (build !== null && build.status !== 0) return { ...build, tests: [] }
   const report = join(copy.folder, 'report.json')
   writeFileSync(report, '{ "testResults": [] }')

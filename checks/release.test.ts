@@ -10,9 +10,9 @@ const read = (path: string, folder = root) => readFileSync(join(folder, path), '
 const { version, engines, files } = JSON.parse(read('package.json'))
 const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
 
-describe('scripts/set-version.js', () => {
+describe('scripts/set-version.ts', () => {
   const paths = [
-    ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json', 'packages/wire/src/release.ts'],
+    ...['scripts/set-version.ts', 'packages/floors.json', 'package-lock.json', 'packages/wire/src/release.ts'],
     ...['.', ...workspaces].map((folder) => join(folder, 'package.json')),
     'README.md',
     ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).flatMap((name) =>
@@ -27,7 +27,7 @@ describe('scripts/set-version.js', () => {
   })
   afterEach(() => rmSync(copy, { recursive: true, force: true }))
 
-  const setVersion = (...args: string[]) => spawnSync(process.execPath, [join(copy, 'scripts/set-version.js'), ...args])
+  const setVersion = (...args: string[]) => spawnSync(process.execPath, [join(copy, 'scripts/set-version.ts'), ...args])
   const changedPaths = () => paths.filter((path) => read(path, copy) !== read(path))
 
   test('sets the version everywhere, leaves those of other packages, and can set it back', () => {

@@ -23,7 +23,7 @@ beforeEach(() => {
   clone = mkdtempSync(join(tmpdir(), 'a clone-'))
   folder = realpathSync(mkdtempSync(join(tmpdir(), 'caller-')))
   for (const script of ['start', 'need-node.sh']) cpSync(join('scripts', script), join(clone, 'scripts', script))
-  write('scripts/prepare.js', 'console.error("prepared in", process.cwd())')
+  write('scripts/prepare.ts', 'console.error("prepared in", process.cwd())')
   write('bin/paxon.js', 'console.log(JSON.stringify([process.cwd(), ...process.argv.slice(2)]))')
 })
 afterEach(() => {
@@ -45,15 +45,14 @@ test.each([[[]], [['--dir', './mine', '--law', './law.js']]])(
 )
 
 test('scripts/start does not run anything if the preparation fails', () => {
-  write('scripts/prepare.js', 'process.exit(1)')
+  write('scripts/prepare.ts', 'process.exit(1)')
   const { status, stdout } = spawnSync(join(clone, 'scripts/start'), { cwd: folder, encoding: 'utf8' })
   expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
 })
 
 /** A clone with a compiler that does nothing, which npm can install without a registry. */
 function writeProject(): NodeJS.ProcessEnv {
-  for (const script of ['prepare.js', 'build-stamp.cjs'])
-    cpSync(join('scripts', script), join(clone, 'scripts', script))
+  for (const script of ['prepare.ts', 'build-stamp.ts']) cpSync(join('scripts', script), join(clone, 'scripts', script))
   const devDependencies = { typescript: 'file:compiler' }
   const compiler = { name: 'typescript', version: '1.0.0', bin: { tsc: 'tsc.js' } }
   const packages = {
@@ -70,9 +69,9 @@ function writeProject(): NodeJS.ProcessEnv {
   for (const name of ['chamber', 'licences']) write(`scripts/build-${name}.js`, '')
   write('docs/operations/RUNBOOK.md', '')
   write(
-    'scripts/build-package.js',
+    'scripts/build-package.ts',
     `import { mkdirSync, writeFileSync } from 'node:fs'
-    import { STAMP, sourcesHash } from './build-stamp.cjs'
+    import { STAMP, sourcesHash } from './build-stamp.ts'
     mkdirSync('dist', { recursive: true })
     writeFileSync(STAMP, sourcesHash())`,
   )
@@ -85,19 +84,19 @@ function writeProject(): NodeJS.ProcessEnv {
 const nextPoll = () => new Promise((resolve) => setTimeout(resolve, 20))
 
 const prepare = (env: NodeJS.ProcessEnv) => {
-  const { status, stderr } = spawnSync(process.execPath, ['scripts/prepare.js'], { cwd: clone, env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync(process.execPath, ['scripts/prepare.ts'], { cwd: clone, env, encoding: 'utf8' })
   return { status, steps: stderr.match(/^\w+/gm) ?? [] }
 }
 
-test('scripts/prepare.js installs the compiler and builds even if NODE_ENV is production', () => {
+test('scripts/prepare.ts installs the compiler and builds even if NODE_ENV is production', () => {
   const env = { ...writeProject(), NODE_ENV: 'production' }
   expect(prepare(env)).toEqual({ status: 0, steps: ['Installing', 'Building'] })
   expect(prepare(env)).toEqual({ status: 0, steps: [] })
 })
 
-test('after a change of a source, tests refuse the build until scripts/prepare.js has built again', () => {
+test('after a change of a source, tests refuse the build until scripts/prepare.ts has built again', () => {
   const env = writeProject()
-  const ask = ['-p', "require('./scripts/build-stamp.cjs').builtProgram()"]
+  const ask = ['-p', "require('./scripts/build-stamp.ts').builtProgram()"]
   const refusal = () => spawnSync(process.execPath, ask, { cwd: clone, encoding: 'utf8' }).stderr
   prepare(env)
   write('packages/parliament/src/index.ts', 'changed')
@@ -106,14 +105,14 @@ test('after a change of a source, tests refuse the build until scripts/prepare.j
   expect(refusal()).toBe('')
 })
 
-test('scripts/prepare.js installs again if a package is missing that it had installed', () => {
+test('scripts/prepare.ts installs again if a package is missing that it had installed', () => {
   const env = writeProject()
   prepare(env)
   rmSync(join(clone, 'node_modules', 'typescript'))
   expect(prepare(env)).toEqual({ status: 0, steps: ['Installing', 'Building'] })
 })
 
-test('Ctrl-C during scripts/prepare.js ends npm before it, so that it cannot change what is installed next', async () => {
+test('Ctrl-C during scripts/prepare.ts ends npm before it, so that it cannot change what is installed next', async () => {
   const env = writeProject()
   const program = `#!/usr/bin/env node
     import { writeFileSync } from 'node:fs'
@@ -124,7 +123,7 @@ test('Ctrl-C during scripts/prepare.js ends npm before it, so that it cannot cha
   write('programs/npm', program)
   chmodSync(join(clone, 'programs/npm'), 0o755)
   const PATH = `${join(clone, 'programs')}:${env.PATH}`
-  const child = spawn(process.execPath, ['scripts/prepare.js'], { cwd: clone, env: { ...env, PATH }, detached: true })
+  const child = spawn(process.execPath, ['scripts/prepare.ts'], { cwd: clone, env: { ...env, PATH }, detached: true })
   const ended = once(child, 'exit')
   const pid = () => Number(existsSync(join(clone, 'npm.pid')) && readFileSync(join(clone, 'npm.pid'), 'utf8'))
   while (pid() === 0 && child.exitCode === null) await Promise.race([ended, nextPoll()])
@@ -140,12 +139,12 @@ test.each([
   [{ npm_command: 'pack' }, 1, /npm ci/],
   [{ npm_command: 'install', npm_config_global: 'true' }, 1, /npm pack/],
   [{ npm_command: 'install', npm_config_location: 'global' }, 1, /npm pack/],
-])('scripts/build-package.js without a compiler, run with %j, ends with exit code %d', (npm, status, advice) => {
-  for (const script of ['build-package.js', 'build-licences.js', 'build-stamp.cjs'])
+])('scripts/build-package.ts without a compiler, run with %j, ends with exit code %d', (npm, status, advice) => {
+  for (const script of ['build-package.ts', 'build-licences.ts', 'build-stamp.ts'])
     cpSync(join('scripts', script), join(clone, 'scripts', script))
   write('package.json', '{ "type": "module" }')
   const options = { cwd: clone, env: { ...process.env, ...npm }, encoding: 'utf8' } as const
-  const ended = spawnSync(process.execPath, ['scripts/build-package.js'], options)
+  const ended = spawnSync(process.execPath, ['scripts/build-package.ts'], options)
   expect(ended).toMatchObject({ status, stderr: expect.stringMatching(advice) })
 })
 

@@ -21,7 +21,7 @@ const clone = resolve(flags.clone ?? join(HERE, '../..'))
 const release = flags.name ?? JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
 const port = Number(flags.port ?? 22_600)
 if (flags.clone === undefined)
-  execFileSync(process.execPath, [join(clone, 'scripts/build-package.js')], { stdio: 'inherit' })
+  execFileSync(process.execPath, [join(clone, 'scripts/build-package.ts')], { stdio: 'inherit' })
 
 const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
 const { LATEST_LEVEL: level } = await load('law/dist/index.js')

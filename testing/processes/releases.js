@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { builtProgram } from '../../scripts/build-stamp.cjs'
+import { builtProgram } from '../../scripts/build-stamp.ts'
 
 // A release is the name of an archive in chaos/released, such as `0.14.0`, or the folder of a built clone.
 

@@ -12,7 +12,7 @@
  * 3. Call `verdicts(scene)` to check the paper's safety conditions.
  *
  * The console records no steps: its `Follower` polls each priest as an ordinary client, and scenes are built from the
- * answers. Servers find the built page at `SITE`.
+ * answers.
  *
  * - scene/: the data model, safety checks and explanations
  * - acting/: simulations and tour scripts
@@ -26,7 +26,7 @@
  * - docs/operations/CHAMBER.md: the user's guide
  * - docs/internals/MESSAGEBOOK.md: the trace format
  *
- * scripts/build-chamber.js bundles both pages into dist/site. `npx jest chamber/test/browser` tests them in Chromium,
+ * scripts/build-chamber.ts bundles both pages into dist/site. `npx jest chamber/test/browser` tests them in Chromium,
  * and `node packages/chamber/test/browser/take-pictures.js` renews the console's pictures in the manual.
  */
 export { type Act, actText, parseAct } from './acting/acts.ts'
@@ -37,4 +37,3 @@ export { invariantVerdicts, type Verdict, verdicts } from './scene/conditions.ts
 export type { LetterInScene, SceneEvent } from './scene/events.ts'
 export { type Frame, Recording } from './scene/recording.ts'
 export { after, emptyScene, type Line, type PriestInScene, type Scene } from './scene/scene.ts'
-export { SITE } from './site.ts'

@@ -1,5 +1,4 @@
-import { readFileSync } from 'node:fs'
-import { hideCredentials, nearestName, ParliamentError } from '@paxon/wire'
+import { hideCredentials, nearestName, ParliamentError, RELEASE } from '@paxon/wire'
 import yargs, { type Argv } from 'yargs'
 import { Parser } from 'yargs/helpers'
 import { COMMANDS, commandName, type Entry, HELP_SECTIONS, nameOfOther, USUAL_SECTIONS } from './command-list.ts'
@@ -180,7 +179,7 @@ function parserFor({ path, describe, command, commands }: Target, choices = fals
     // Disable yargs' built-in help: it would also trigger on a last argument `help`, which may be a key or a value.
     .help(false)
     .options(COMMON_FLAGS)
-    .version('version', 'show the version', version())
+    .version('version', 'show the version', RELEASE)
     .skipValidation(['help', 'version'])
     .strictOptions()
     .exitProcess(false)
@@ -320,11 +319,4 @@ function expectsFreeText(target: Target): boolean {
     // A value is missing after the last flag.
     return true
   }
-}
-
-function version(): string {
-  const { version: text } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
-    readonly version: string
-  }
-  return text
 }

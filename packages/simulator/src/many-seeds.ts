@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { getPriority } from 'node:os'
-import { fileURLToPath } from 'node:url'
+import { extname, join } from 'node:path'
 import { drawPlan } from './faults/draw-plan.ts'
 import type { Plan } from './faults/plan.ts'
 import type { Outcome } from './outcome.ts'
@@ -31,7 +31,7 @@ const SILENT_MS = 120_000
  * Under `nice`, a worker may get 1 % of a processor, and its checkers compute for seconds without reporting progress.
  */
 const SILENT_UNDER_NICE_MS = 1_800_000
-const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url))
+const WORKER = join(import.meta.dirname, `worker${extname(import.meta.filename)}`)
 
 /**
  * Runs many seeds in several processes. If a process dies or hangs, its seed counts as crashed and a new process

@@ -16,7 +16,7 @@ const site = join(folder, 'site')
 jest.setTimeout(120_000)
 
 beforeAll(() => {
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), site])
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.ts'), site])
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

@@ -73,7 +73,7 @@ class SteadyPriest {
 }
 
 jest.setTimeout(120_000)
-beforeAll(() => void execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), site]))
+beforeAll(() => void execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.ts'), site]))
 /** Closes the servers, also after a failure: jest would not end while they listen. */
 let stop = async () => {}
 afterAll(async () => {

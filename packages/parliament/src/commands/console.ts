@@ -9,7 +9,7 @@ import { EXIT, print, warn } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.ts'
 import { followSecret } from '../reloading/client-secret.ts'
 import { timesOf } from '../scaled-timeouts.ts'
-import { chamberSite } from '../settings/chamber-site.ts'
+import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
 import { founderNames } from '../settings/charter.ts'
 import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.ts'
 import { countdown } from '../settings/shared-flags.ts'
@@ -36,7 +36,7 @@ export const webConsole = command({
   run: async ({ values, json }) => {
     const { listen } = values
     const site = chamberSite()
-    if (site === undefined) throw new ParliamentError('USAGE', 'the console is not built: run "npm run build"')
+    if (site === undefined) throw new ParliamentError('USAGE', NO_SITE)
     if (isWildcard(listen.host))
       warn('the console has no TLS: listen on all addresses only in a container whose port is published on 127.0.0.1')
     else if (!isLoopback(listen.host))

@@ -9,7 +9,7 @@ import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.ts'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
 import { readSecrets } from '../reloading/secrets.ts'
-import { chamberSite } from '../settings/chamber-site.ts'
+import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
 import { chamberToken, godEnvironment } from '../settings/god.ts'
 import {
   acceptSecrets,
@@ -68,8 +68,7 @@ function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boo
   const { chamber: origin, 'chamber-token': token } = values
   const site = chamberSite()
   if (origin === null) return {}
-  if (site === undefined)
-    throw new ParliamentError('USAGE', '--chamber: the console is not built: run "node scripts/build-chamber.js"')
+  if (site === undefined) throw new ParliamentError('USAGE', `--chamber: ${NO_SITE}`)
   if (requiresTls(values) && !servesHttps(values))
     throw new ParliamentError('USAGE', `--chamber is ${origin}, and god requires TLS: write it with https://`)
   // A browser refuses ws:// from a page that came over https://, so the page gets the addresses with wss://.

@@ -13,7 +13,7 @@ import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.ts'
 import { programPath } from '../programs.ts'
 import { readSecrets } from '../reloading/secrets.ts'
 import { runningCommand } from '../running-command.ts'
-import { chamberSite } from '../settings/chamber-site.ts'
+import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
 import { exposureFrom, exposureSettings } from '../settings/exposure.ts'
 import { godEnvironment } from '../settings/god.ts'
 import { checkLaw } from '../settings/law-module.ts'
@@ -58,6 +58,8 @@ export const up = command({
     const log = await openStderrLog(values)
     const tries = values.law === null ? TRIES.store : TRIES[(await checkLaw(values.law, log)) ? 'defined' : 'bytes']
     await afterEnding(values.dir)
+    const site = chamberSite()
+    if (site === undefined) log.warn(NO_SITE)
     const island = new PausingIsland({
       ...godEnvironment(),
       ...secrets?.value.secrets,
@@ -66,7 +68,7 @@ export const up = command({
       port: values.port,
       restarts: !values['no-restart'],
       roundTripMs: values['round-trip'],
-      site: chamberSite(),
+      site,
       launch: { program: programPath('parliament'), flags: flagsToPassOn(values) },
       logger: log,
     })

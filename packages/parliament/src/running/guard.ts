@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
+import { extname, join } from 'node:path'
 import type { Deadline } from './deadline.ts'
 
 /** The guard's instructions, valid until the next order. Each is a line of JSON on its stdin. */
@@ -18,7 +18,7 @@ export interface Order {
 /** The monotonic clock that all processes of a machine share. */
 export const machineMs = (): number => Number(process.hrtime.bigint() / 1_000_000n)
 
-const PROGRAM = fileURLToPath(new URL('./guard-process.js', import.meta.url))
+const PROGRAM = join(import.meta.dirname, `guard-process${extname(import.meta.filename)}`)
 /** Windows has no SIGSTOP or SIGCONT. */
 const CAN_BE_SUSPENDED = process.platform !== 'win32'
 

@@ -5,15 +5,19 @@ import { pathToFileURL } from 'node:url'
 
 /**
  * Resolves a law's import of `paxon` to the running copy if the package is not installed near the law, as with a global
- * install or the Docker image. It must run before the import, since Node caches failures.
+ * install or the Docker image. Running from the sources always lends them, since `dist/` may be missing or stale.
+ * It must run before the import, since Node caches failures.
  */
 export function lendPackageTo(law: string): void {
-  if (canImportPackage(law)) return
-  // The fallback is the root of a git clone, where the workspace packages run unbundled.
-  const own = packageFor(import.meta.url) ?? packageFor(new URL('../../../../', import.meta.url).href)
+  const own = ownPackageFor(law)
   if (own === null) return
   const found = { url: pathToFileURL(own).href, shortCircuit: true }
   registerHooks({ resolve: (name, context, next) => (name === 'paxon' ? found : next(name, context)) })
+}
+
+function ownPackageFor(law: string): string | null {
+  if (import.meta.url.endsWith('.ts')) return join(import.meta.dirname, '../library.ts')
+  return canImportPackage(law) ? null : packageFor(import.meta.url)
 }
 
 /** Whether the law can `import` `paxon`. Unlike `require`, `import` ignores NODE_PATH, which a global pnpm sets. */

@@ -1,6 +1,7 @@
 import { FIRST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { BOUNDS, TIMING } from '@paxon/synod'
 import { Chance, portable } from '../world/chance.ts'
+import type { MessengersPlan } from './message-faults.ts'
 import {
   type CitizenPlan,
   CLOCK_RATES,
@@ -11,7 +12,6 @@ import {
   LASTING_FAULTS,
   type LastingFault,
   type LinksPlan,
-  type MessengersPlan,
   type Plan,
   type PriestPlan,
   RIVAL,

@@ -1,6 +1,13 @@
 import type { Chance } from '../world/chance.ts'
 import type { Scheduler } from '../world/scheduler.ts'
-import type { MessengersPlan } from './plan.ts'
+
+/** The probabilities that a frame between priests is lost, duplicated or delayed (the paper, section 3.1). */
+export interface MessengersPlan {
+  readonly lose: number
+  readonly repeat: number
+  readonly delay: number
+  readonly delayMs: number
+}
 
 /**
  * The paper's unreliable messengers (section 3.1). They lose, duplicate, delay and reorder single frames between

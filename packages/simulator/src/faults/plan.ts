@@ -1,5 +1,6 @@
 import type { PriestOptions } from '@paxon/priest'
 import type { ProgramsPlan } from '../programs/services.ts'
+import type { MessengersPlan } from './message-faults.ts'
 
 /** All parameters of a run. The plan is generated from the seed, and printed on failure. */
 export interface Plan {
@@ -276,14 +277,6 @@ export interface LinksPlan {
   readonly kernelBytes?: number
   /** Extra latency for each frame that a host sends or receives. */
   readonly distanceMs: Readonly<Record<string, number>>
-}
-
-/** The probabilities that a frame between priests is lost, duplicated or delayed (the paper, section 3.1). */
-export interface MessengersPlan {
-  readonly lose: number
-  readonly repeat: number
-  readonly delay: number
-  readonly delayMs: number
 }
 
 /** Values up to the size limit of the built-in law. */

@@ -17,7 +17,7 @@ const SHOWN = new RegExp(`(?<=paxon-)${VERSION}(?=\\.tgz)|(?<=--version.* → )$
 
 const [version = '', ...more] = process.argv.slice(2)
 if (!new RegExp(`^${VERSION}$`).test(version) || more.length > 0) {
-  console.error('Give one version of three numbers, such as: node scripts/set-version.js 1.2.3')
+  console.error('Give one version of three numbers, such as: node scripts/set-version.ts 1.2.3')
   process.exit(2)
 }
 

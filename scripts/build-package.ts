@@ -1,14 +1,26 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { licencesOf } from './build-licences.js'
-import { isBuilt, STAMP, sourcesHash } from './build-stamp.cjs'
+import { promisify } from 'node:util'
+import type { Plugin } from 'esbuild'
+import { licencesOf } from './build-licences.ts'
+import { isBuilt, STAMP, sourcesHash } from './build-stamp.ts'
 
 /**
- * Builds everything: the packages, the chamber page, and `dist/`, the content of the package `paxon`, which has all
- * packages in one. npm runs this script as `prepare`: before it packs the repository, when somebody installs the
- * package from a git URL, and for `npx paxon` in a clone.
+ * Builds `dist/`, the content of the package `paxon`, which has all packages in one. It checks no types. npm runs this
+ * script as `prepare`: before it packs the repository, when somebody installs the package from a git URL, and for
+ * `npx paxon` in a clone.
  *
  * - `dist/*.js` are the bundles for Node, of the library and of the command line.
  * - `dist/cjs` is for programs that cannot `require` ES modules, such as Jest.
@@ -19,9 +31,8 @@ import { isBuilt, STAMP, sourcesHash } from './build-stamp.cjs'
  * Each file NAME.ts in `packages/parliament/src/entries` becomes the entry `paxon/NAME`. Only `client` is also built
  * for pages.
  */
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ROOT = dirname(import.meta.dirname)
 const DIST = join(ROOT, 'dist')
-const readJson = (path) => JSON.parse(readFileSync(join(ROOT, path), 'utf8'))
 
 if (process.env.npm_command === 'exec' && isBuilt()) process.exit()
 
@@ -31,7 +42,7 @@ if (!existsSync(COMPILER)) {
   // With -g npm installs nothing into its clone of a git URL, and would leave a link to that clone, which it deletes.
   const isGlobal = npm_config_global === 'true' || npm_config_location === 'global'
   // `npm ci --omit=dev` runs this script too, but installs nothing to build with.
-  if (!isGlobal && ['ci', 'install'].includes(npm_command)) process.exit()
+  if (!isGlobal && (npm_command === 'ci' || npm_command === 'install')) process.exit()
   const advice = isGlobal
     ? 'npm cannot install it globally from a git URL. Run "npm pack URL", and then "npm install -g" with the file that it makes.'
     : 'Run "npm ci" first.'
@@ -40,6 +51,7 @@ if (!existsSync(COMPILER)) {
 }
 
 const { build, transform } = await import('esbuild')
+const { buildChamber } = await import('./build-chamber.ts')
 
 /**
  * Packages of others that are copied into the bundles for Node, since a start would otherwise be spent on finding and
@@ -50,34 +62,35 @@ const COPIED = ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'damerau-levensh
 
 /** Modules that the code starts as processes. It looks for each beside its own file. */
 const PROGRAMS = {
-  parliament: 'parliament/dist/parliament.js',
-  'guard-process': 'parliament/dist/running/guard-process.js',
-  'try-law': 'parliament/dist/try-law.js',
-  'law-watchdog': 'parliament/dist/law-watchdog.js',
-  worker: 'simulator/dist/worker.js',
+  parliament: 'parliament/src/parliament.ts',
+  'guard-process': 'parliament/src/running/guard-process.ts',
+  'try-law': 'parliament/src/try-law.ts',
+  'law-watchdog': 'parliament/src/law-watchdog.ts',
+  worker: 'simulator/src/worker.ts',
 }
 
 /** Modules whose files need a name without a hash. */
 const NAMED = {
   // The tests of processes run many command lines in one process.
-  run: 'parliament/dist/index.js',
+  run: 'parliament/src/index.ts',
   // A priest may renew its certificate after another version was installed in its place.
-  x509: 'parliament/dist/charter/x509.js',
+  x509: 'parliament/src/charter/x509.ts',
 }
 
-const LISTS = /packages.(chamber|god|law|ledger|messenger|priest|simulator|synod|wire).dist.(index|common)\.js$/
+const LISTS = /packages.(chamber|god|law|ledger|messenger|priest|simulator|synod|wire).src.(index|common)\.ts$/
 
 /**
  * Whoever takes one name from a list of exports gets all modules of that list into its bundles, but through `export *`
- * only those that it needs. The compiler has checked the names. The list of `citizen` stays, since it is public.
+ * only those that it needs. The list of `citizen` stays, since it is public.
  */
-const onlyNeededModules = {
+const onlyNeededModules: Plugin = {
   name: 'only the modules that are needed',
   setup: (bundle) =>
     bundle.onLoad({ filter: LISTS, namespace: 'file' }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replace(/^export \{[^}]*\}/gm, (list) =>
         list.includes(' as ') ? list : 'export *',
       ),
+      loader: 'ts',
     })),
 }
 
@@ -88,19 +101,19 @@ const COMMON = ['index', 'commands/get-and-put']
  * esbuild makes a file for each set of entries that share a module, and each file costs Node a millisecond or more. So
  * every part of the command line also imports what `get` needs, which then stays together in a few files.
  */
-const commonPart = {
+const commonPart: Plugin = {
   name: 'the common part of the command line',
   setup(bundle) {
     const parts = [NAMED.run, PROGRAMS['try-law']].map((path) => `./packages/${path}`)
     bundle.onResolve({ filter: /^(\.|@paxon)/ }, ({ kind, path, importer, resolveDir }) => {
       // What the library imports on demand is no part, or a program's bundler would follow it into every command.
-      const isLate = kind === 'dynamic-import' && /parliament.dist.(parliament|index|command-list)\.js$/.test(importer)
+      const isLate = kind === 'dynamic-import' && /parliament.src.(parliament|index|command-list)\.ts$/.test(importer)
       const isPart = kind === 'entry-point' ? parts.includes(path) : isLate
       if (!isPart) return undefined
       const file = path.startsWith('.') ? join(resolveDir, path) : fileURLToPath(import.meta.resolve(path))
       return { path: relative(ROOT, file).split(sep).join('/'), namespace: 'part' }
     })
-    const common = COMMON.map((name) => `export {} from './packages/parliament/dist/${name}.js'\n`).join('')
+    const common = COMMON.map((name) => `export {} from './packages/parliament/src/${name}.ts'\n`).join('')
     bundle.onLoad({ filter: /./, namespace: 'part' }, ({ path }) => ({
       contents: `${common}export * from './${path}'`,
       resolveDir: ROOT,
@@ -109,33 +122,27 @@ const commonPart = {
 }
 
 const sources = sourcesHash()
-const packages = Object.keys(readJson('packages/floors.json').packages)
-const sourcesOf = (name) =>
-  readdirSync(join(ROOT, 'packages', name, 'src'), { recursive: true }).filter((source) => source.endsWith('.ts'))
 const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
-const library = (index, others) =>
-  Object.fromEntries(
-    [['index', index], ...others.map((name) => [name, name])].map(([to, from]) => [to, `parliament/dist/${from}.js`]),
-  )
+const library = (index: string, others: readonly string[]) => ({
+  index: `parliament/src/${index}.ts`,
+  ...Object.fromEntries(others.map((name) => [name, `parliament/src/${name}.ts`])),
+})
 
-// If files in dist/ are missing, the compiler does not notice and would not write them again.
-const compile = (...flags) => execFileSync(process.execPath, [COMPILER, '-b', ROOT, ...flags], { stdio: 'inherit' })
-const hasOutput = (name, source) =>
-  ['js', 'd.ts'].every((type) => existsSync(join(ROOT, 'packages', name, 'dist', source.replace(/ts$/, type))))
-if (packages.every((name) => hasOutput(name, 'index.ts'))) compile()
-if (!packages.every((name) => sourcesOf(name).every((source) => hasOutput(name, source)))) compile('--force')
-const page = await import('./build-chamber.js')
 const written = new Set([STAMP])
-const site = join(ROOT, 'packages/chamber/dist/site')
-for (const file of readdirSync(site)) write(join(DIST, 'site', file), readFileSync(join(site, file)))
-const bundling = Promise.all([
+const [, page, ...inputs] = await Promise.all([
+  writeTypes(),
+  buildChamber(),
   bundle('.', 'node', 'esm', { ...library('library', entries), ...PROGRAMS, ...NAMED }),
   bundle('cjs', 'node', 'cjs', library('library', entries)),
   bundle('browser', 'browser', 'esm', library('library-browser', ['entries/client'])),
   bundle('browser', 'browser', 'cjs', library('library-browser', ['entries/client'])),
 ])
-writeTypes()
-writeLicences([...(await bundling).flat(), ...page.inputs])
+for (const [name, text] of Object.entries(page.files)) write(join(DIST, 'site', name), text)
+const licences = licencesOf(ROOT, [...inputs.flat(), ...page.inputs])
+write(
+  join(DIST, 'LICENSES.txt'),
+  ['The bundles in this folder contain code of these packages.\n', ...licences].join('\n'),
+)
 removeOthers(DIST)
 write(STAMP, sources)
 
@@ -143,11 +150,16 @@ write(STAMP, sources)
  * Bundles modules of `packages/`. What they share goes into files of its own, so that each class exists once and
  * `instanceof` holds between them. esbuild splits only ES modules, so these are turned into CommonJS afterwards.
  * No name is shortened, so that stack traces have the names of the sources.
- * @returns {Promise<string[]>} the files that went into the bundles
+ * @returns the files that went into the bundles
  */
-async function bundle(folder, platform, format, modules) {
-  const common = { platform, target: 'es2025', logLevel: 'warning' }
-  const dependencies = Object.keys(readJson('package.json').dependencies)
+async function bundle(
+  folder: string,
+  platform: 'node' | 'browser',
+  format: 'esm' | 'cjs',
+  modules: Record<string, string>,
+) {
+  const common = { platform, target: 'es2025', logLevel: 'warning' } as const
+  const dependencies = Object.keys(JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).dependencies)
   const { outputFiles, metafile } = await build({
     ...common,
     absWorkingDir: ROOT,
@@ -174,7 +186,7 @@ async function bundle(folder, platform, format, modules) {
 }
 
 /** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */
-function withoutNodeImports(text) {
+function withoutNodeImports(text: string) {
   return text.replace(
     /^import (\{[^}]*\}|\w+) from ("node:[\w/]+");$/gm,
     (_, names, module) => `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${module});`,
@@ -182,7 +194,7 @@ function withoutNodeImports(text) {
 }
 
 /** The copied packages that are CommonJS require the modules of Node. */
-function withRequire(text) {
+function withRequire(text: string) {
   if (!text.includes('var __require =')) return text
   return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url ?? __filename);\n${text}`
 }
@@ -191,46 +203,53 @@ function withRequire(text) {
  * esbuild calls a class `_Name` if it refers to itself, which stack traces and `console.log` would show. Its option
  * `keepNames` would cost a call for each closure that is ever made.
  */
-function withClassNames(text) {
+function withClassNames(text: string) {
   const names = [...text.matchAll(/\bvar\s+(\w+)\s*=\s*class\s+_\1\b/g)].map(([, name]) => name)
   return names.length === 0 ? text : text.replace(new RegExp(`(?<![\\w$.])_(${names.join('|')})\\b`, 'g'), '$1')
 }
 
-/** Copies the declarations. They import each other by relative paths, since the scoped packages are not installed. */
-function writeTypes() {
-  for (const name of packages)
-    for (const source of sourcesOf(name)) {
-      const file = source.replace(/ts$/, 'd.ts')
-      const to = join(DIST, 'types', name, file)
-      const types = relative(dirname(to), join(DIST, 'types')).split(sep).join('/')
-      const text = readFileSync(join(ROOT, 'packages', name, 'dist', file), 'utf8')
-        .replace(/^\/\/# sourceMappingURL=.*/m, '')
-        .replace(/\b(from |import |import\()(['"])@paxon\/([a-z]+)\2/g, `$1$2${types}/$3/index.js$2`)
-      write(to, text)
+/** Writes the declarations. They import each other by relative paths, since the scoped packages are not installed. */
+async function writeTypes() {
+  using emitted = mkdtempDisposableSync(join(tmpdir(), 'paxon-types-'))
+  await promisify(execFile)(process.execPath, [
+    COMPILER,
+    '-p',
+    join(ROOT, 'tsconfig.package.json'),
+    '--outDir',
+    emitted.path,
+  ])
+  for (const file of globSync('**/*.d.ts', { cwd: emitted.path })) {
+    const inTypes = (path: string) => join(DIST, 'types', path.replace(/[/\\]src(?=[/\\])/, ''))
+    const pathTo = (module: string) => {
+      const source = module.startsWith('.')
+        ? join(dirname(file), module)
+        : `${module.slice('@paxon/'.length)}/src/index.ts`
+      const path = relative(dirname(inTypes(file)), inTypes(source))
+        .replaceAll(sep, '/')
+        .replace(/ts$/, 'js')
+      return path.startsWith('.') ? path : `./${path}`
     }
+    const text = readFileSync(join(emitted.path, file), 'utf8')
+    write(
+      inTypes(file),
+      text.replace(/(?<=\b(?:from |import |import\()['"])(?:\.[\w./-]*\.ts|@paxon\/[a-z]+)(?=['"])/g, pathTo),
+    )
+  }
   write(join(DIST, 'types/package.json'), '{ "type": "commonjs" }\n')
   write(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
   for (const entry of entries) write(join(DIST, `${entry}.d.mts`), `export * from '../types/parliament/${entry}.js'\n`)
 }
 
-/** @param {string[]} inputs the files that went into the bundles */
-function writeLicences(inputs) {
-  write(
-    join(DIST, 'LICENSES.txt'),
-    ['The bundles in this folder contain code of these packages.\n', ...licencesOf(ROOT, inputs)].join('\n'),
-  )
-}
-
 /** Leaves a file alone that would not change, since a priest or a command of this clone may be loading it. */
-function write(path, content) {
+function write(path: string, content: string) {
   written.add(path)
-  if (existsSync(path) && readFileSync(path).equals(Buffer.from(content))) return
+  if (existsSync(path) && readFileSync(path, 'utf8') === content) return
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, content)
 }
 
 /** Removes what only an earlier build has written. */
-function removeOthers(folder) {
+function removeOthers(folder: string) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name)
     if (entry.isDirectory()) removeOthers(path)

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isBuilt } from './build-stamp.cjs'
+import { isBuilt } from './build-stamp.ts'
 
 /**
  * Installs the packages and builds, each only if something has changed since the last time. It writes only to stderr,
@@ -103,7 +103,7 @@ async function install() {
 }
 
 async function build() {
-  const { failed, output } = await runStep('Building', process.execPath, [join(ROOT, 'scripts', 'build-package.js')])
+  const { failed, output } = await runStep('Building', process.execPath, [join(ROOT, 'scripts', 'build-package.ts')])
   if (failed) fail(`The build failed:\n${output}`)
 }
 

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseSync } from '@swc/core'
 
-// Makes docs/reference/LIBRARY.md from the docstrings in the built declarations, for scripts/write-reference.js.
+// Makes docs/reference/LIBRARY.md from the docstrings in the built declarations, for scripts/write-reference.ts.
 
 const PACKAGES = fileURLToPath(new URL('../packages/', import.meta.url))
 /** The page has these exports of `paxon`, and every type that they lead to. */

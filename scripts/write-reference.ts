@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { COMMON_FLAGS } from '../packages/parliament/src/command-line.ts'
 import { COMMANDS } from '../packages/parliament/src/command-list.ts'
-import { libraryPage } from './library-page.js'
+import { libraryPage } from './library-page.ts'
 
 // Writes docs/reference/LIBRARY.md, and the blocks of help in COMMANDS.md, from the declarations in the built packages,
 // so build first. With --check it writes nothing, and fails if a page is not current.

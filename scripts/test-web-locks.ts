@@ -5,7 +5,7 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 
 /**
  * Runs the Web Platform Tests for Web Locks against `citizen.locks`. They are no part of this repository:
- * `node scripts/test-web-locks.js FOLDER` takes a folder with `web-locks/` and `resources/testharness.js`, such as a
+ * `node scripts/test-web-locks.ts FOLDER` takes a folder with `web-locks/` and `resources/testharness.js`, such as a
  * clone of web-platform-tests/wpt, or `test/fixtures/wpt` of nodejs/node. It runs their code with its user's rights.
  */
 
@@ -43,7 +43,7 @@ async function runAll(root) {
 /** Each file has a thread and a parliament of its own, since it has globals and leaves locks behind. */
 async function resultsOf(root, file) {
   const worker = new Worker(new URL(import.meta.url), { workerData: { root, file } })
-  let timer
+  let timer: NodeJS.Timeout | undefined
   const results = await new Promise((done) => {
     const fail = (message) => done([{ name: 'the whole file', status: null, message }])
     timer = setTimeout(fail, FILE_MS, `no end after ${FILE_MS} ms`)

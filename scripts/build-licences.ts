@@ -3,14 +3,14 @@ import { join } from 'node:path'
 
 /**
  * The licences of the packages that a bundle contains code of.
- * @param {string} root the folder that the paths begin at
- * @param {string[]} inputs the files that went into the bundle
- * @returns {string[]} a text for each package
+ * @param root the folder that the paths begin at
+ * @param inputs the files that went into the bundle
+ * @returns a text for each package
  */
-export function licencesOf(root, inputs) {
+export function licencesOf(root: string, inputs: readonly string[]): string[] {
   const folders = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
   return [...folders].sort().map((folder) => {
-    const read = (file) => readFileSync(join(root, folder, file), 'utf8')
+    const read = (file: string) => readFileSync(join(root, folder, file), 'utf8')
     const { name, version } = JSON.parse(read('package.json'))
     const file = readdirSync(join(root, folder)).find((each) => /^licen[cs]e/i.test(each))
     if (file === undefined) throw new Error(`${name} is copied into the bundles, but has no file with its licence`)
