@@ -2,7 +2,7 @@ import type { Opened } from '@paxon/ledger'
 import type { CloseReason } from '@paxon/messenger'
 import type { Address, Birth, Founding, Identity, Name, PeerLedger, PeerMet } from '@paxon/synod'
 import { CLOSE, type PeerHello } from '@paxon/wire'
-import { REPLACED } from './succession.ts'
+import { REPLACED } from './data-folder/succession.ts'
 
 export interface HelloFacts {
   /** The feature level that the parliament has reached, and the highest one that this priest supports. */

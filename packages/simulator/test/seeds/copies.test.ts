@@ -1,6 +1,6 @@
 import { PeerAddressBook } from '../../../priest/src/god/address-book.ts'
 import { KnownBatches } from '../../../priest/src/peer-hello.ts'
-import { PeerProgress } from '../../../priest/src/peer-progress.ts'
+import { PeerProgress } from '../../../priest/src/data-folder/peer-progress.ts'
 import { drawPlan, simulateCopies } from '../../src/index.ts'
 
 afterEach(() => jest.restoreAllMocks())

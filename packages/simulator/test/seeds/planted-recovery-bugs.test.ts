@@ -1,7 +1,7 @@
 import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.ts'
 import { Premise } from '../../../citizen/src/premises.ts'
 import { LiveWatch } from '../../../citizen/src/watches/live-watch.ts'
-import { Predecessors } from '../../../priest/src/succession.ts'
+import { Predecessors } from '../../../priest/src/data-folder/succession.ts'
 import { Office } from '../../../synod/src/election/office.ts'
 import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.ts'
 import { drawsRefound } from '../../src/restore-run.ts'

@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
 import { type Disk, doubtedLedgersIn, doubtRecordedIn, isFileError } from '@paxon/ledger'
-import { isOfOtherDecrees } from './law/law-keeper.ts'
+import { isOfOtherDecrees } from '../law/law-keeper.ts'
 
 /**
  * The `doubted-…` folders of ledgers that took other decrees as passed than the majority. One side's writes are lost,

@@ -1,5 +1,5 @@
 import type { Birth, Identity, LedgerRecord, Message, Name, PeerLedger } from '@paxon/synod'
-import type { KnownBatches } from './peer-hello.ts'
+import type { KnownBatches } from '../peer-hello.ts'
 
 /**
  * How often, at most, this priest records how far each peer's ledger has got, ms. If it crashes, it forgets the peers'

@@ -1,7 +1,7 @@
 import type { Clock } from '@paxon/messenger'
 import type { Name, ReadBack } from '@paxon/synod'
 import { isChangeWaiting, type RollState } from '@paxon/wire'
-import type { Log } from './logging/log.ts'
+import type { Log } from '../logging/log.ts'
 
 export interface SoleSeatCheckOptions {
   readonly me: Name
