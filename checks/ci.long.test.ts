@@ -68,7 +68,7 @@ test.each([
   expect(stdout).not.toContain('skipped')
 })
 
-test('each test file is in a suite, and --all runs each suite and each script of chaos/', () => {
+test('each test file is in a suite, and --all runs each suite and each script of chaos/ and mutations/', () => {
   const linesOf = (program: string, ...words: string[]) =>
     execFileSync(program, words, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')
   const files = repositoryFiles(ROOT)
@@ -83,7 +83,7 @@ test('each test file is in a suite, and --all runs each suite and each script of
   for (const name of suites) expect(whole).toContain(`./scripts/test${name === 'quick' ? '' : `-suite ${name}`}`)
   const scripts = commands.map((command) => /test-system (\S+)/.exec(command)?.[1])
   for (const path of files)
-    for (const name of path.match(/(?<=^chaos\/test-).*(?=\.js$)/) ?? []) expect(scripts).toContain(name)
+    for (const name of path.match(/(?<=^(?:chaos|mutations)\/test-).*(?=\.js$)/) ?? []) expect(scripts).toContain(name)
 })
 
 test('the table of HACKING has each part with its run, and the gate names those that it leaves', () => {

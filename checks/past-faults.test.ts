@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * The tables of past faults, planted bugs and safety rules in chaos/ must follow the code and the tests that they name.
+ * The tables of past faults, planted bugs and safety rules in mutations/ must follow the code and the tests that they name.
  * The rows of docs/internals/SAFETY.md must follow the safety rules.
  */
 
@@ -24,7 +24,7 @@ const read = (path: string) => (existsSync(join(ROOT, path)) ? readFileSync(join
 
 /** The tables are ES modules, which jest does not load. */
 function rowsOf<Row>(file: string, table: string): Row[] {
-  const print = `import('./chaos/${file}').then(({ ${table} }) => console.log(JSON.stringify(${table})))`
+  const print = `import('./mutations/${file}').then(({ ${table} }) => console.log(JSON.stringify(${table})))`
   return JSON.parse(execFileSync(process.execPath, ['-e', print], { cwd: ROOT, encoding: 'utf8' }))
 }
 
@@ -33,7 +33,7 @@ const BUGS = rowsOf<PlantedBug>('planted-bugs.js', 'PLANTED_BUGS')
 const RULES = rowsOf<PastFault>('safety-rules/index.js', 'SAFETY_RULES')
 
 const adviceFor = (script: string, name: string) =>
-  `Correct the entry in chaos/${script}, and run "./scripts/test-system ${script} ${name}".`
+  `Correct the entry in mutations/${script}, and run "./scripts/test-system ${script} ${name}".`
 
 const misfitsOf = ({ edit, also = [] }: PlantedBug, advice: string) =>
   [edit, ...also]
@@ -77,7 +77,7 @@ describe('SAFETY.md', () => {
     return read(file).match(new RegExp(`${head}(?:\\n(?:\\1[ )}].*)?$)*`, 'gm')) ?? []
   }
 
-  test('has a row for each entry of chaos/safety-rules, in their order, and links to its test', () => {
+  test('has a row for each entry of mutations/safety-rules, in their order, and links to its test', () => {
     expect(rows.flatMap(({ test }) => test ?? [])).toEqual(RULES.map(({ name, test }) => ({ name, file: test[0] })))
   })
 

@@ -72,7 +72,11 @@ describe('each rule finds its violations:', () => {
     ['no notes about things to do later', 'docs/a.md', 'FIXME'],
     ['no comment silences the type checker or the linter', 'packages/a/src/a.ts', '// @ts-ignore'],
     ['no comment silences the type checker or the linter', 'bench/a.js', '// biome-ignore lint: why'],
-    ['chaos/ and bench/ share code only through testing/', 'bench/a.js', "import { x } from '../chaos/x.js'"],
+    [
+      'chaos/, mutations/ and bench/ share code only through testing/',
+      'bench/a.js',
+      "import { x } from '../chaos/x.js'",
+    ],
     ['the manual and messages say "the main secret", and "absent" of a priest', 'docs/a.md', 'the shared secret'],
     [
       'the manual and messages say "the main secret", and "absent" of a priest',

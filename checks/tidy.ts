@@ -74,9 +74,9 @@ export function rules(root: string): Rule[] {
       violations: matches(/@ts-(?:ignore|nocheck)\b|\b(?:biome|eslint|prettier)-(?:ignore|disable)\b/g),
     },
     {
-      name: 'chaos/ and bench/ share code only through testing/',
-      appliesTo: (path) => /^(?:chaos|bench|testing)\//.test(path) && isCode(path),
-      violations: matches(/from '(?:\.\.\/)+(?:chaos|bench)\//g),
+      name: 'chaos/, mutations/ and bench/ share code only through testing/',
+      appliesTo: (path) => /^(?:chaos|mutations|bench|testing)\//.test(path) && isCode(path),
+      violations: matches(/from '(?:\.\.\/)+(?:chaos|mutations|bench)\//g),
     },
     {
       name: 'only tests expect type errors',
