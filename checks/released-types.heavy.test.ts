@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { LAST, programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
+import { folderOf, LAST, programOf, THIS_BUILD } from '../testing/processes/releases.js'
 import { writePrograms } from './released-types.ts'
 
 /** Programs that compiled against the types of the last release compile against those of this build. */
@@ -34,7 +34,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 function releasedTypes(): string {
   const to = mkdtempSync(join(folder, 'released-'))
-  unpack(`${LAST.release}-types.tar.gz`, to)
+  cpSync(join(folderOf(LAST.release), 'dist/types'), to, { recursive: true })
   return to
 }
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LAST, programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
+import { folderOf, LAST, programOf, THIS_BUILD } from '../testing/processes/releases.js'
 
 /** A new member of an interface would break its test doubles, so new calls belong to classes with private members. */
 
@@ -57,7 +57,7 @@ test('the doubles of a mirror and of typed keys still compile, and the new calls
   mkdirSync(cache, { recursive: true })
   const folder = mkdtempSync(join(cache, 'paxon-doubles-'))
   try {
-    unpack(`${LAST.release}-types.tar.gz`, folder)
+    cpSync(join(folderOf(LAST.release), 'dist/types'), folder, { recursive: true })
     const [released, present] = ['./parliament/library.js', '../../../dist/types/parliament/library.js']
     const programs = {
       'released.mts': DOUBLES.replace('ENTRY', released),

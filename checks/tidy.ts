@@ -31,7 +31,7 @@ const OF_THE_PAST = new RegExp(
   'gi',
 )
 /** These pages describe upgrades, or stored formats, which priests read at every level. */
-const PAGES_OF_THE_PAST = /^CHANGELOG\.md$|^chaos\/released\/|\/(?:UPGRADES|LEDGER|STORE)\.md$/
+const PAGES_OF_THE_PAST = /^CHANGELOG\.md$|^testing\/releases\/|\/(?:UPGRADES|LEDGER|STORE)\.md$/
 const withoutLevels = (page: string) => page.replace(/^## Feature levels$.*?(?=^## )/ms, '')
 
 const matches = (pattern: RegExp) => (text: string) => text.match(pattern) ?? []

@@ -3,12 +3,12 @@ import { join } from 'node:path'
 import { LAST, THIS_BUILD } from '../../../testing/processes/releases.js'
 import { SINCE_BACKUPS } from './processes/released.ts'
 
-test('chaos/released has the archives that tests open, and no others, since each clone carries them', () => {
-  const archives = readdirSync(join(THIS_BUILD, 'chaos/released')).flatMap(
+test('testing/releases has the archives that tests open, and no others, since each clone carries them', () => {
+  const archives = readdirSync(join(THIS_BUILD, 'testing/releases')).flatMap(
     (file) => /^.*(?=\.tar\.gz$)/.exec(file) ?? [],
   )
   const data = ['2527c30-islands', ...SINCE_BACKUPS.map(({ release }) => `${release}-data`)]
-  expect(archives.sort()).toEqual([...data, `${LAST.release}-packages`, `${LAST.release}-types`].sort())
+  expect(archives.sort()).toEqual([...data, `${LAST.release}-package`].sort())
 })
 
 test('data of each feature level up to that of the newest version are kept', () => {

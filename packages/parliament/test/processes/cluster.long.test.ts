@@ -15,7 +15,7 @@ test('each priest runs its release, also after a kill, and the data outlive a st
   const killed = await cluster.signal('alpha', 'SIGKILL')
   await cluster.becomes('alpha', 'is back', ({ pid }) => pid !== killed)
   const programs = cluster.names.map((name) => cluster.processOf(name).child.spawnargs[1])
-  expect(programs).toEqual([expect.stringContaining(`${LAST.release}-packages`), programOf()])
+  expect(programs).toEqual([expect.stringContaining(`paxon-releases/${LAST.release}`), programOf()])
   expect(await cluster.stop()).toBe(0)
   await cluster.start()
   expect(await cluster.json('get', 'colour')).toMatchObject({ value: 'green' })

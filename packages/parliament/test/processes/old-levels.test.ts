@@ -96,7 +96,7 @@ test.each([
 ])('%s: the island %s, with a law of its user', async (archive, name, law) => {
   const { path, expected } = unpacked(archive, name)
   renameSync(path, island.dir)
-  await withoutGamma(['--law', join(ROOT, 'chaos/released', law)], async () => {
+  await withoutGamma(['--law', join(ROOT, 'testing/releases', law)], async () => {
     const at = ['--at', island.urlOf('alpha')]
     expect((await run('ask', 'balances', ...at)).said).toEqual([{ result: expected }])
     expect(await run('call', 'add', Object.keys(expected)[0] ?? '', '1', ...at)).toMatchObject({ code: 0 })
@@ -104,7 +104,7 @@ test.each([
 })
 
 test('a law that the last release has paused at level 8 stays paused, and can be resumed', async () => {
-  const law = ['--law', join(ROOT, 'chaos/released/accounts-law.js')]
+  const law = ['--law', join(ROOT, 'testing/releases/accounts-law.js')]
   island.release = LAST.release
   await island.start(...law, '--hold-level', '8')
   await island.json('call', 'add', 'ada', '5')

@@ -7,7 +7,7 @@ import { restart } from './upgrading.ts'
 const OLD = LAST.release
 const cluster = new Cluster({ hosts: [{ release: OLD }, {}, { release: OLD }] })
 
-beforeAll(() => cluster.start('--law', join(THIS_BUILD, 'chaos/released/accounts-law.js')))
+beforeAll(() => cluster.start('--law', join(THIS_BUILD, 'testing/releases/accounts-law.js')))
 afterAll(() => cluster.remove())
 
 test.each([

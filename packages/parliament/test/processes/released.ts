@@ -5,7 +5,7 @@ import type { Process } from '../../../../testing/processes/process.js'
 import { clientFileOf } from '../../../../testing/processes/releases.js'
 
 export interface Release {
-  /** Its name in chaos/released. */
+  /** Its name in testing/releases. */
   readonly release: string
   /** Its highest feature level. */
   readonly level: number

@@ -19,7 +19,7 @@ interface Stored {
   readonly repeats?: readonly { readonly request: RequestInit; readonly answer: object }[]
 }
 
-const STORED = resolve(__dirname, '../../../../chaos/released')
+const STORED = resolve(__dirname, '../../../../testing/releases')
 
 let island: Cluster
 let folder: string

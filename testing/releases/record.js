@@ -1,32 +1,33 @@
-// Builds this clone, and writes VERSION-packages.tar.gz with its programs and VERSION-types.tar.gz with their
-// declarations. With --data it instead writes VERSION-data.tar.gz with what they store:
-//   node chaos/released/record.js [--data] [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
+// Builds this clone, and writes VERSION-package.tar.gz with its programs for Node and their declarations. With --data
+// it instead writes VERSION-data.tar.gz with what they store:
+//   node testing/releases/record.js [--data] [--clone BUILT_CLONE] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { LATEST_LEVEL as level } from '@paxon/law'
+import { NodeDisk, readLedger } from '@paxon/ledger'
 
-const HERE = fileURLToPath(new URL('.', import.meta.url))
+const HERE = import.meta.dirname
 const TEXT = { type: 'string' }
-const { values: flags } = parseArgs({ options: { data: { type: 'boolean' }, clone: TEXT, name: TEXT, port: TEXT } })
+const { values: flags } = parseArgs({ options: { data: { type: 'boolean' }, clone: TEXT, port: TEXT } })
 const clone = resolve(flags.clone ?? join(HERE, '../..'))
-const release = flags.name ?? JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
+const release = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
 const port = Number(flags.port ?? 22_600)
 if (flags.clone === undefined)
   execFileSync(process.execPath, [join(clone, 'scripts/build-package.ts')], { stdio: 'inherit' })
 
-const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
-const { LATEST_LEVEL: level } = await load('law/dist/index.js')
-const { NodeDisk, readLedger } = await load('ledger/dist/index.js')
-const { Citizen, Priest, found, httpDoor, serve, writeCharter } = await load('parliament/dist/library.js')
+const { Citizen, Priest, found, httpDoor, serve, writeCharter } = await import(
+  pathToFileURL(join(clone, 'dist/index.js')).href
+)
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const DAY_MS = 86_400_000
@@ -36,7 +37,7 @@ const SMALL = { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64
 /** The dates of the writes since then must lie between these two. */
 const datesSince = (from) => ({ from, to: new Date() })
 const folder = mkdtempSync(join(tmpdir(), 'record-'))
-const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
+const [programs, data] = ['programs', 'data'].map((name) => join(folder, name))
 
 try {
   if (flags.data) await recordData()
@@ -58,22 +59,20 @@ function pack(from, name, ...without) {
   const plain = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner']
   const excluded = without.map((file) => `--exclude=${file}`)
   execFileSync('tar', [...plain, ...excluded, '-I', 'gzip -9n', '-cf', join(HERE, name), '-C', from, '.'])
-  console.log(`chaos/released/${name}`)
+  console.log(`testing/releases/${name}`)
 }
 
 function recordPrograms() {
-  const isProgram = /^(?!chamber\/dist\/site\/)\w+\/(?:(?:dist|bin)\/.*\.js|package\.json)$/
-  for (const path of readdirSync(join(clone, 'packages'), { recursive: true }))
-    if (isProgram.test(path)) cpSync(join(clone, 'packages', path), join(packages, path))
-  pack(packages, `${release}-packages.tar.gz`)
-  pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
+  const wanted = ['package.json', 'bin/*.js', 'dist/*.js', 'dist/entries/*.js', 'dist/types/**/*.{ts,json}']
+  for (const path of globSync(wanted, { cwd: clone })) cpSync(join(clone, path), join(programs, path))
+  pack(programs, `${release}-package.tar.gz`)
 }
 
 /** Starts an island, which is founded if it is new, and ends it after `use`. */
 async function withIsland(island, options, use) {
   const words = ['god', '--listen', `127.0.0.1:${port}`, '--found', NAMES.join(), '--json']
   if (options.secret !== undefined) words.push('--secret-file', join(data, `${island}.secret`))
-  const program = join(clone, 'packages/parliament/bin/parliament.js')
+  const program = join(clone, 'bin/paxon.js')
   const god = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'ignore'] })
   const priests = NAMES.map((name, index) => {
     const listen = { host: '127.0.0.1', port: port + 1 + index }
