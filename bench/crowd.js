@@ -4,7 +4,6 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { libraryOf, THIS_BUILD } from '../testing/processes/releases.js'
 import { inParallel } from './measure.js'
 import { joinEtcd, newEtcd3 } from './peers/etcd.js'
@@ -19,7 +18,7 @@ import { VALUE } from './values.js'
 export const TTL_MS = 30_000
 const JOINING_AT_ONCE = 32
 const WAIT_MS_MAX = 40_000
-const PROGRAM = fileURLToPath(import.meta.url)
+const PROGRAM = import.meta.filename
 
 /** Starts such a process. @param {import('./measure.js').Side} side */
 export function startCrowd({ cluster, secure }) {

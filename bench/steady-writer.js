@@ -2,7 +2,6 @@
 import { Agent, request } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createSecureContext } from 'node:tls'
-import { fileURLToPath } from 'node:url'
 import { httpToken } from '@paxon/messenger'
 import { Citizen } from 'paxon/client'
 
@@ -45,7 +44,7 @@ export async function steadily(perSecond, seconds, call) {
   }
 }
 
-export const STEADY_WRITER = fileURLToPath(import.meta.url)
+export const STEADY_WRITER = import.meta.filename
 
 if (process.argv[1] === STEADY_WRITER) {
   const [writer = '', perSecond, seconds] = process.argv.slice(2)

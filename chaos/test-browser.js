@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { build } from 'esbuild'
 import { Site } from '../testing/browser.js'
@@ -13,7 +12,7 @@ import { signal } from '../testing/processes/machine.js'
  * Runs the client library in a page of a real, headless browser, against real priests that have a secret. With a folder
  * as argument the library is the one installed there, otherwise the one of this repository.
  */
-const [, , libraryFolder = fileURLToPath(new URL('..', import.meta.url))] = process.argv
+const [, , libraryFolder = join(import.meta.dirname, '..')] = process.argv
 const secret = randomBytes(32).toString('hex')
 const WRITES = 60
 /** The president is killed after this many writes. */
@@ -25,7 +24,7 @@ const OTHER_HOST = 'elsewhere.example'
 
 async function buildPage() {
   const { outputFiles } = await build({
-    entryPoints: [fileURLToPath(new URL('./browser-page.js', import.meta.url))],
+    entryPoints: [join(import.meta.dirname, 'browser-page.js')],
     bundle: true,
     platform: 'browser',
     format: 'iife',

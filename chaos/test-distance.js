@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import { Citizen } from 'paxon/client'
 import { farAway } from '../testing/processes/far-away.js'
@@ -28,7 +27,7 @@ const seconds = Number(values.seconds)
 assert(roundTripMs > 0 && seconds >= 0, '--round-trip-ms and --seconds are numbers.')
 
 const NAMES = ['alpha', 'beta', 'gamma']
-const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
+const MAKE_CERTIFICATES = join(import.meta.dirname, '../testing/make-certificates.sh')
 /** For all that is not the waiting with one president. */
 const LIMIT_MS = 60_000 + 300 * roundTripMs
 const run = promisify(execFile)

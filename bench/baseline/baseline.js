@@ -2,7 +2,6 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { WebSocket } from 'ws'
 import { makeCertificate } from '../../testing/certificate.js'
 import { keyOf } from '../measure.js'
@@ -42,7 +41,7 @@ export async function startBaseline(folder, withTls) {
 }
 
 /** @param {string[]} args */
-const start = (file, ...args) => fork(fileURLToPath(new URL(file, import.meta.url)), args)
+const start = (file, ...args) => fork(join(import.meta.dirname, file), args)
 
 /** @returns {Promise<string>} */
 function nextMessage(child) {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { Citizen } from 'paxon/client'
 import { eventually } from '../../testing/eventually.js'
@@ -15,7 +15,7 @@ import { OUTPUT_BYTES_MAX, parseLedger } from '../ledgers.js'
 const run = promisify(execFile)
 
 /** The repository's folder, which has docker-compose.yml. */
-export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+export const ROOT = join(import.meta.dirname, '../..')
 
 /** @returns {Promise<string>} what docker printed on stdout @throws if it fails */
 export async function docker(...words) {

@@ -5,7 +5,6 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { NAMES } from '../processes/cluster.js'
 
@@ -96,7 +95,7 @@ export async function narrow(hosts, kbit) {
 /** Programs that start on these hosts from now on obey `delaySyncs`. */
 export async function prepareDisks(hosts, folder) {
   const library = join(folder, 'slow-sync.so')
-  await run('cc', ['-shared', '-fPIC', '-o', library, fileURLToPath(new URL('slow-sync.c', import.meta.url))])
+  await run('cc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, 'slow-sync.c')])
   for (const { runner, disk } of hosts)
     runner.push('env', `LD_PRELOAD=${library}`, `SYNC_DELAY=${disk}`, `SYNC_MET=${disk}.met`, 'UV_USE_IO_URING=0')
 }

@@ -1,5 +1,3 @@
-import { fileURLToPath } from 'node:url'
-
 /** @typedef {import('./cluster.js').Cluster} Cluster */
 
 /** The kinds of flooder.js. The writes come last, since they push the keys that others read out of the history. */
@@ -30,7 +28,7 @@ export async function stock(cluster) {
  * @param {Cluster} cluster @param {string} kind @param {string[]} priests @param {number} decree from {@link stock}
  */
 export async function flood(cluster, kind, priests, decree) {
-  const program = fileURLToPath(new URL('flooder.js', import.meta.url))
+  const program = join(import.meta.dirname, 'flooder.js')
   const urls = priests.map((name) => cluster.urlOf(name))
   const flooder = cluster.launch([process.execPath, program, kind, cluster.charter, `${decree}`, ...urls])
   await flooder.line('"flooding"')

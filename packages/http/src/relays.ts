@@ -31,11 +31,10 @@ export class Relays {
   async use<T>(peers: Peers, work: (citizen: Citizen) => Promise<T>): Promise<T> {
     const { clock, roundTripMs, name } = this.host
     const urls = [...peers.at].sort().join(' ')
-    const relay = this.open.get(urls) ?? {
+    const relay = this.open.getOrInsertComputed(urls, () => ({
       citizen: new Citizen({ ...peers, clock, roundTripMs, learn: false, name: `the door for HTTP of ${name}` }),
       users: 0,
-    }
-    this.open.set(urls, relay)
+    }))
     relay.users += 1
     try {
       return await work(relay.citizen)

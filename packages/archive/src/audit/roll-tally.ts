@@ -20,10 +20,9 @@ export class RollTally {
   private readonly counts = new Map<RollInForce, { decrees: number; withMajority: number }>()
 
   add(roll: RollInForce, hasMajority: boolean): void {
-    const count = this.counts.get(roll) ?? { decrees: 0, withMajority: 0 }
+    const count = this.counts.getOrInsert(roll, { decrees: 0, withMajority: 0 })
     count.decrees += 1
     if (hasMajority) count.withMajority += 1
-    this.counts.set(roll, count)
   }
 
   reports(rolls: readonly RollInForce[], priests: readonly AuditedPriest[]): RollReport[] {
@@ -33,7 +32,7 @@ export class RollTally {
         ...roll,
         to: next === undefined ? null : next.from - 1,
         missing: roll.seats.filter((seat) => !priests.some((priest) => isOf(priest, seat))),
-        ...(this.counts.get(roll) ?? { decrees: 0, withMajority: 0 }),
+        ...this.counts.getOrInsert(roll, { decrees: 0, withMajority: 0 }),
       }
     })
   }

@@ -55,8 +55,7 @@ export class VoteTable {
    */
   add(ledger: number, number: number, ballot: Ballot, decree: string): VotedBallot {
     this.votes += 1
-    const ballots = this.byNumber.get(number) ?? []
-    if (ballots.length === 0) this.byNumber.set(number, ballots)
+    const ballots = this.byNumber.getOrInsert(number, [])
     const shared = this.shared(ballot)
     let entry = ballots.find((one) => one.ballot === shared && one.decree === decree)
     if (entry === undefined) {
@@ -70,10 +69,7 @@ export class VoteTable {
 
   private shared(ballot: Ballot): Ballot {
     const text = ballotText(ballot)
-    const known = this.known.get(text)
-    if (known !== undefined) return known
-    this.known.set(text, ballot)
-    return ballot
+    return this.known.getOrInsert(text, ballot)
   }
 }
 
@@ -104,8 +100,7 @@ export class ContestedNumbers {
 
   private mark(number: number, mark: number): void {
     const place = Math.floor(number / CHUNK_NUMBERS)
-    const chunk = this.chunks.get(place) ?? new Uint32Array(CHUNK_NUMBERS)
-    this.chunks.set(place, chunk)
+    const chunk = this.chunks.getOrInsertComputed(place, () => new Uint32Array(CHUNK_NUMBERS))
     const before = chunk[number % CHUNK_NUMBERS] ?? 0
     if (before !== mark) chunk[number % CHUNK_NUMBERS] = before === 0 ? mark : CONTESTED
   }

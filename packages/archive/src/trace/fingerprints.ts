@@ -78,11 +78,10 @@ export class PassedTable {
 
   set(number: number, decree: number, by: Name): void {
     const place = Math.floor(number / CHUNK_NUMBERS)
-    const chunk = this.chunks.get(place) ?? {
+    const chunk = this.chunks.getOrInsertComputed(place, () => ({
       decrees: new Float64Array(CHUNK_NUMBERS),
       by: new Uint8Array(CHUNK_NUMBERS),
-    }
-    this.chunks.set(place, chunk)
+    }))
     if (!this.names.includes(by)) this.names.push(by)
     chunk.decrees[number % CHUNK_NUMBERS] = decree
     chunk.by[number % CHUNK_NUMBERS] = this.names.indexOf(by) + 1

@@ -88,9 +88,7 @@ export class PresidentSteps {
 
   lastVote(line: LastVote): void {
     if (!this.isCurrent(line.ballot)) return
-    const pages = this.pages.get(line.from.name) ?? []
-    pages.push(line)
-    this.pages.set(line.from.name, pages)
+    this.pages.getOrInsert(line.from.name, []).push(line)
   }
 
   /** Checks a sent BeginBallot (step 3). */

@@ -1,5 +1,5 @@
 import { DEPTH_MAX, type Fields, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.ts'
-import { groupBy, type Origin, shapeBelow } from './origins.ts'
+import { type Origin, shapeBelow } from './origins.ts'
 
 export type Path = readonly (string | number)[]
 
@@ -159,7 +159,7 @@ export class Draft {
   #traceItems(list: unknown[], origin: Origin | undefined, path: Path, isSame: boolean): Writer {
     if (origin?.hidesItems) this.partialList = path
     const free = (origin?.items ?? []).filter(({ seen }) => !this.#returned.has(seen))
-    const seen = groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
+    const seen = Map.groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
     const stored = new Set(free.map(({ storedPrint }) => storedPrint))
     const prints = list.map((item) => fingerprint(item))
     // The function may return items in stored form (the schema's input) or in converted form (its output). If the
@@ -194,11 +194,11 @@ export class Draft {
    * - stored objects that are missing from the result, and whose field names it all has.
    */
   #suspectCopies(root: Origin): void {
-    for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
+    for (const [near, strangers] of Map.groupBy(this.#strangers, (stranger) => stranger.near))
       this.#suspect(strangers, near)
     if (this.#strangers.length === 0) return
     const gone = root.all((part) => part.isExact).filter((part) => isFields(part.seen) && !this.#traced.has(part))
-    for (const origins of groupBy(gone, ({ seen }) => String(namesOf(seen))).values()) {
+    for (const origins of Map.groupBy(gone, ({ seen }) => String(namesOf(seen))).values()) {
       const names = namesOf(origins[0]?.seen)
       const alike = this.#strangers.filter(({ value }) => names.every((name) => fieldOf(value, name) !== undefined))
       if (names.length > 0) this.#suspect(alike, origins)
@@ -216,7 +216,7 @@ export class Draft {
     const unseen = new Map<string, string>()
     // Similar array items (`peers`) may have been paired with the wrong stored items. So use their stored values only
     // if `origins` includes the whole group: a mix-up within it is then harmless.
-    const byPeers = groupBy(origins, ({ peers }) => peers)
+    const byPeers = Map.groupBy(origins, ({ peers }) => peers)
     const isKnown = ({ isGuessed, peers }: Origin) => !isGuessed || byPeers.get(peers)?.length === peers?.length
     for (const origin of origins)
       for (const part of origin.all((inner) => this.#returned.has(inner.seen))) {
@@ -241,7 +241,7 @@ export class Draft {
     // `repeated` holds values that the function seems to have copied from the schema's output, so they must read back
     // unchanged. Skip a field if all its values also occur in the stored JSON, since they are then already in stored
     // form.
-    for (const parts of groupBy(repeated, ({ shape }) => shape).values())
+    for (const parts of Map.groupBy(repeated, ({ shape }) => shape).values())
       if (!parts.every(({ isInputToo }) => isInputToo)) for (const { value, path } of parts) this.#expect(value, path)
   }
 }

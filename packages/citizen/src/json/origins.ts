@@ -74,8 +74,8 @@ export class Origin {
     )
     const markOf = (item: unknown) => fingerprint(marks.map((mark) => mark(item)))
     this.isReordered = seen.some((item, i) => markOf(item) !== markOf(stored[i]))
-    const left = groupBy(stored, markOf)
-    for (const [mark, group] of groupBy(seen, markOf)) {
+    const left = Map.groupBy(stored, markOf)
+    for (const [mark, group] of Map.groupBy(seen, markOf)) {
       const sources = left.get(mark) ?? []
       const items = group.map((item, i) => originOf(sources[i], item))
       const isGuessed = sources.length !== group.length || items.some((item) => item.seenPrint !== items[0]?.seenPrint)
@@ -88,17 +88,8 @@ export class Origin {
   }
 }
 
-export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
-  }
-  return groups
-}
-
 /** Whether each string occurs in `others` at least as often as in `prints`. */
 export function isAmong(prints: readonly string[], others: readonly string[]): boolean {
-  const left = groupBy(others, (print) => print)
+  const left = Map.groupBy(others, (print) => print)
   return prints.every((print) => left.get(print)?.pop() !== undefined)
 }

@@ -5,7 +5,7 @@ import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.
 import { agrees, fingerprint, isFields } from './fingerprint.ts'
 import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.ts'
 import { roundedIn } from './large-integers.ts'
-import { groupBy, isAmong, Origin, shapeBelow } from './origins.ts'
+import { isAmong, Origin, shapeBelow } from './origins.ts'
 
 /** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
 const PROBED_MAX = 32 * 1024 * 1024
@@ -164,8 +164,8 @@ export class TypedUpdate<Output> {
  */
 function changedIn(output: unknown, untouched: readonly Untouched[]): Untouched[] {
   if (untouched.length === 0) return []
-  const found = groupBy(partsOf(output), ({ shape }) => shape)
-  return [...groupBy(untouched, ({ shape }) => shape)].flatMap(([shape, parts]) => {
+  const found = Map.groupBy(partsOf(output), ({ shape }) => shape)
+  return [...Map.groupBy(untouched, ({ shape }) => shape)].flatMap(([shape, parts]) => {
     const prints = (found.get(shape) ?? []).map(({ value }) => fingerprint(value))
     const expected = parts.map(({ print }) => print).filter((print) => print !== 'undefined')
     const present = new Set(prints)

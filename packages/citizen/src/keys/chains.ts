@@ -29,20 +29,17 @@ export class SentWrite implements Basis {
   id: PetitionId | null = null
   /** The committed state. Undefined while pending; null if the write failed or its outcome is unknown. */
   result: KeyState | null | undefined
-  readonly settled: Promise<KeyState | null>
-  #resolve: (result: KeyState | null) => void = () => {}
+  readonly #outcome = Promise.withResolvers<KeyState | null>()
+  readonly settled = this.#outcome.promise
 
   constructor(value: string, ttlMs: number | undefined) {
     this.value = value
     this.ttlMs = ttlMs
-    this.settled = new Promise((resolve) => {
-      this.#resolve = resolve
-    })
   }
 
   settle(result: KeyState | null): void {
     this.result = result
-    this.#resolve(result)
+    this.#outcome.resolve(result)
   }
 
   /**

@@ -114,10 +114,7 @@ export class KeyQueues {
   #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): QueueEntry {
     const queue: Queue = queues.get(key) ?? { places: new Set(), entered: 0, chain: null }
     queues.set(key, queue)
-    let begin = () => {}
-    const begun = new Promise<void>((resolve) => {
-      begin = resolve
-    })
+    const { promise: begun, resolve: begin } = Promise.withResolvers<void>()
     queue.entered += 1
     const place = { queue, begin, begun, readsAnew: countsTurns && queue.entered % TURNS_PER_READ === 0, join: null }
     if (queue.places.add(place).size === 1) begin()

@@ -74,11 +74,7 @@ export async function writeAll(
   const failures: unknown[] = []
   const underWay = { writes: 0, chars: 0 }
   const result = { decree: 0, written: 0, skipped: 0 }
-  let wake = () => {}
-  const nextEnd = () =>
-    new Promise<void>((resolve) => {
-      wake = resolve
-    })
+  let nextEnd = Promise.withResolvers<void>()
   const write = async (key: string, value: string) => {
     const chars = key.length + value.length
     underWay.writes += 1
@@ -95,19 +91,20 @@ export async function writeAll(
     }
     underWay.writes -= 1
     underWay.chars -= chars
-    wake()
+    nextEnd.resolve()
+    nextEnd = Promise.withResolvers()
   }
   // `bulky` is an entry so large that a subclass of the store refuses it. Write it first, so that such a
   // refusal leaves all other keys unwritten.
   if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
     if (key === bulky?.[0]) continue
-    while (underWay.writes >= WRITES_AT_ONCE || underWay.chars >= CHARS_AT_ONCE) await nextEnd()
+    while (underWay.writes >= WRITES_AT_ONCE || underWay.chars >= CHARS_AT_ONCE) await nextEnd.promise
     if (own?.interruption) failures.push(own.interruption)
     if (failures.length > 0) break
     void write(key, value)
   }
-  while (underWay.writes > 0) await nextEnd()
+  while (underWay.writes > 0) await nextEnd.promise
   if (failures.length === 0) return result
   if (result.written === 0 && !failures.some(isUnknown)) throw failures[0]
   throw halfway(failures[0], `At least ${result.written} of the ${all.size} keys are written`)

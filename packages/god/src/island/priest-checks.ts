@@ -26,7 +26,7 @@ const COPY_ANSWER_MS = 5_000
 export function requireOneParliament(disk: Disk, dir: string, { parliament, priests }: IslandRecord): string | null {
   const holders = new Map<string, string[]>()
   const note = (held: string | null, file: string) => {
-    if (held !== null) holders.set(held, [...(holders.get(held) ?? []), file])
+    if (held !== null) holders.getOrInsert(held, []).push(file)
   }
   for (const { name } of priests) note(parliamentIn(disk, join(dir, name)), name)
   const [first = null] = holders.keys()

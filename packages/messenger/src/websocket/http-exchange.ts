@@ -58,11 +58,7 @@ export function serveHttp(
   return (request, response) => {
     if (!targetOf(request).startsWith(service.prefix)) return false
     const { socket, headers } = request
-    let connection = connections.get(socket)
-    if (connection === undefined) {
-      connection = connectionOver(socket, onKept)
-      connections.set(socket, connection)
-    }
+    const connection = connections.getOrInsertComputed(socket, () => connectionOver(socket, onKept))
     const isOriginAllowed = headers.origin === undefined || allowOrigins.includes(headers.origin)
     service.onExchange(new NodeExchange(connection, request, response, isOriginAllowed))
     return true

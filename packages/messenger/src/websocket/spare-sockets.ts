@@ -21,11 +21,10 @@ export class SpareSockets<Socket> {
 
   add(socket: Socket, address: string): void {
     const name = hostOf(address)
-    const host = this.byName.get(name) ?? { name, sockets: new Set() }
+    const host = this.byName.getOrInsertComputed(name, () => ({ name, sockets: new Set() }))
     const { size } = host.sockets
     this.ranks[size] = (this.ranks[size] ?? new Set()).add(host)
     host.sockets.add(socket)
-    this.byName.set(name, host)
     this.bySocket.set(socket, host)
   }
 

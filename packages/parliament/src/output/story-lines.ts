@@ -35,8 +35,7 @@ function forcedDecrees(): (event: DemoEvent) => string[] {
       for (const run of message.votes)
         for (let number = run.from; number <= lastOf(run); number++) {
           const key = `${ballotText(message.ballot)} ${number}`
-          if (!reported.has(key)) reported.set(key, [])
-          reported.get(key)?.push({ voter: sender, ballot: run.ballot })
+          reported.getOrInsert(key, [])?.push({ voter: sender, ballot: run.ballot })
         }
     if (event.type !== 'sent' || message.type !== 'BeginBallot') return []
     return message.decrees.flatMap((decree, index) => {

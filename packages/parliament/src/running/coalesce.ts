@@ -9,16 +9,16 @@ import type { Entry, KeyChange, WatchEvent } from '@paxon/citizen'
 export async function* coalesced(events: AsyncIterator<WatchEvent>, isOwed: () => boolean): AsyncGenerator<WatchEvent> {
   let joined = new Joined()
   let isOver = false
-  let wake = () => {}
+  let news = Promise.withResolvers<void>()
   // Keep reading while the consumer is busy, since flow control would otherwise hold the events back.
   const reading = (async () => {
     for (let next = await events.next(); !next.done; next = await events.next()) {
       joined.add(next.value)
-      wake()
+      news.resolve()
     }
   })().finally(() => {
     isOver = true
-    wake()
+    news.resolve()
   })
   reading.catch(() => {})
   try {
@@ -31,10 +31,10 @@ export async function* coalesced(events: AsyncIterator<WatchEvent>, isOwed: () =
         joined = new Joined()
         yield due.event
         if (isOwed()) joined = due.followedBy(joined)
-      } else
-        await new Promise<void>((resolve) => {
-          wake = resolve
-        })
+      } else {
+        news = Promise.withResolvers()
+        await news.promise
+      }
     }
   } finally {
     await events.return?.()

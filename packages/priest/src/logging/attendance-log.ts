@@ -98,12 +98,10 @@ export class AttendanceLog {
   }
 
   private toldOf(name: Name, now: number): Told {
-    const known = this.told.get(name)
-    if (known !== undefined) return known
-    const allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
-    const told = { isLoggedAbsent: false, isAbsent: false, changedAt: now, changes: 0, allowance }
-    this.told.set(name, told)
-    return told
+    return this.told.getOrInsertComputed(name, () => {
+      const allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
+      return { isLoggedAbsent: false, isAbsent: false, changedAt: now, changes: 0, allowance }
+    })
   }
 }
 

@@ -48,9 +48,8 @@ export class ObstacleLog {
       this.answered(event.from.name, event.message, now)
     for (const { to, message } of effects.now) {
       if (message.type !== 'Ask') continue
-      const asked = this.asked.get(to) ?? { timed: null, roundTripMs: null, hears: null }
+      const asked = this.asked.getOrInsert(to, { timed: null, roundTripMs: null, hears: null })
       asked.timed ??= { round: message.round, at: now }
-      this.asked.set(to, asked)
     }
   }
 

@@ -70,16 +70,12 @@ export class ReadWindows {
   }
 
   private windowOf(citizen: Requester): ReadWindow {
-    const known = this.windows.get(citizen)
-    if (known !== undefined) return known
-    const window = {
+    return this.windows.getOrInsertComputed(citizen, () => ({
       client: this.nextClient(),
       bytes: 0,
       lastBytes: { firstPage: FIRST_PAGE_BYTES, laterPage: FIRST_PAGE_BYTES, other: FIRST_ANSWER_BYTES },
       answeredAt: Number.NEGATIVE_INFINITY,
-    }
-    this.windows.set(citizen, window)
-    return window
+    }))
   }
 }
 

@@ -36,8 +36,12 @@ export class LimitedRoom<Write> {
 
   /** Adds a write. @returns the evicted writes, which must be refused; they may include this one */
   enter(account: string, write: Write, bytes: number): Write[] {
-    const holding = this.byAccount.get(account) ?? { account, writes: new Set(), count: 0, bytes: 0 }
-    this.byAccount.set(account, holding)
+    const holding = this.byAccount.getOrInsertComputed(account, () => ({
+      account,
+      writes: new Set(),
+      count: 0,
+      bytes: 0,
+    }))
     this.places.set(write, { holding, bytes })
     holding.count = holding.writes.add(write).size
     holding.bytes += bytes

@@ -156,7 +156,5 @@ function giveTo<T>(group: Group<T>, body: SharedBody, give: (member: T, body: Sh
 
 function collect<G>(group: G | undefined, change: Change, concerned: Map<G, Change[]>): void {
   if (group === undefined) return
-  const own = concerned.get(group)
-  if (own === undefined) concerned.set(group, [change])
-  else own.push(change)
+  concerned.getOrInsert(group, []).push(change)
 }

@@ -145,9 +145,7 @@ export class AnswerChecker {
   }
 
   private addState(key: string, state: State): void {
-    const states = this.states.get(key) ?? []
-    states.push(state)
-    this.states.set(key, states)
+    this.states.getOrInsert(key, []).push(state)
   }
 }
 

@@ -67,8 +67,7 @@ export class B1Checker {
 
   private checkProposal(ballot: Ballot, number: number, decree: Decree): void {
     const text = ballotText(ballot)
-    const decrees = this.proposed.get(text) ?? new Map<number, Decree>()
-    this.proposed.set(text, decrees)
+    const decrees = this.proposed.getOrInsertComputed(text, () => new Map<number, Decree>())
     const before = decrees.get(number)
     if (before === undefined) decrees.set(number, decree)
     else if (!sameDecree(before, decree))
@@ -117,8 +116,7 @@ export class B3Checker {
   }
 
   messageSent(from: Identity, message: Message): void {
-    const birth = this.births.get(from.name) ?? from.birth
-    this.births.set(from.name, birth)
+    const birth = this.births.getOrInsert(from.name, from.birth)
     if (birth !== from.birth) this.forgetful.add(from.name)
     if (message.type === 'BeginBallot') this.noteBeginBallot(message)
     if (message.type === 'Voted') this.noteVotes(from.name, message)
@@ -142,16 +140,18 @@ export class B3Checker {
 
   private knownBallot(ballot: Ballot): KnownBallot {
     const text = ballotText(ballot)
-    const known = this.ballots.get(text) ?? { ballot, decrees: new Map(), begun: new Set(), votes: new Map() }
-    this.ballots.set(text, known)
-    return known
+    return this.ballots.getOrInsertComputed(text, () => ({
+      ballot,
+      decrees: new Map(),
+      begun: new Set(),
+      votes: new Map(),
+    }))
   }
 
   private noteVotes(by: Name, { ballot, from, to }: Omit<Voted, 'type'>): void {
     const known = this.ballots.get(ballotText(ballot))
     if (known === undefined) return
-    const ranges = known.votes.get(by) ?? []
-    known.votes.set(by, ranges)
+    const ranges = known.votes.getOrInsert(by, [])
     const last = ranges[ranges.length - 1]
     if (last !== undefined && last.to === from - 1) ranges[ranges.length - 1] = { from: last.from, to }
     else if (last === undefined || last.from > from || last.to < to) ranges.push({ from, to })

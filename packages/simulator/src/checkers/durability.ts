@@ -36,8 +36,11 @@ export class DurabilityChecker {
   }
 
   messageSent(birth: Birth, message: Message): void {
-    const said = this.byBirth.get(birth) ?? { tried: null, promised: null, votes: new Map<number, Ballot>() }
-    this.byBirth.set(birth, said)
+    const said = this.byBirth.getOrInsertComputed(birth, () => ({
+      tried: null,
+      promised: null,
+      votes: new Map<number, Ballot>(),
+    }))
     switch (message.type) {
       case 'NextBallot':
         said.tried = higherBallot(said.tried, message.ballot)

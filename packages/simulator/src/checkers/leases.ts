@@ -226,7 +226,7 @@ class LeaseReplay {
         this.verdict.wrong(`decree ${number} grants ${lock} with token ${token}, after token ${last}`)
       this.lastTokens.set(lock, token)
       const key = `${token} ${lock}`
-      this.grants.set(key, [...(this.grants.get(key) ?? []), { ...holder, isTaken: false }])
+      this.grants.getOrInsert(key, []).push({ ...holder, isTaken: false })
       const first = asked.op === 'steal' && asked.lease === lease ? undefined : queue.shift()
       if (first !== undefined && first.lease !== lease)
         this.verdict.wrong(`decree ${number} grants ${lock} to lease ${lease}, and lease ${first.lease} was first`)

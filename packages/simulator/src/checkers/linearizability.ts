@@ -324,7 +324,7 @@ class Orders<S extends State> {
     this.certain = ordered.filter((call) => !isUncertain(call))
     const kinds = new Map<string, TimedCall<S>[]>()
     for (const call of ordered) {
-      if (isUncertain(call)) kinds.set(call.kind, [...(kinds.get(call.kind) ?? []), call])
+      if (isUncertain(call)) kinds.getOrInsert(call.kind, []).push(call)
     }
     this.kinds = [...kinds.values()].flatMap((alike) => {
       const [first] = alike

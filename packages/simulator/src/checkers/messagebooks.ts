@@ -36,8 +36,7 @@ export class Messagebooks {
    */
   optionsOf(name: string, hasStopped: () => boolean): Pick<PriestOptions, 'messagebook' | 'openBookFile'> {
     if (!this.areKept) return {}
-    const lines = this.lines.get(name) ?? []
-    this.lines.set(name, lines)
+    const lines = this.lines.getOrInsert(name, [])
     const append = (parts: readonly Uint8Array[]) => {
       if (!hasStopped()) lines.push(...decoder.decode(Buffer.concat(parts)).split('\n').slice(0, -1))
     }

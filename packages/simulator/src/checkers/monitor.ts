@@ -332,21 +332,15 @@ export class Monitor {
 
   private readHello(hello: Uint8Array): PeerHello {
     const bytes = Buffer.from(hello.buffer, hello.byteOffset, hello.length).toString('latin1')
-    const known = this.hellos.get(bytes)
-    if (known !== undefined) return known
-    const read = decodeHello(hello)
-    this.hellos.set(bytes, read)
-    return read
+    return this.hellos.getOrInsertComputed(bytes, () => decodeHello(hello))
   }
 
   private sender(hello: Uint8Array): Identity {
-    const known = this.senders.get(hello)
-    if (known !== undefined) return known
-    const { name, incarnation, birth, founding } = this.readHello(hello)
-    if (founding !== null) this.founded(founding, `${name}'s hello`)
-    const sender = { name, incarnation, birth }
-    this.senders.set(hello, sender)
-    return sender
+    return this.senders.getOrInsertComputed(hello, () => {
+      const { name, incarnation, birth, founding } = this.readHello(hello)
+      if (founding !== null) this.founded(founding, `${name}'s hello`)
+      return { name, incarnation, birth }
+    })
   }
 }
 

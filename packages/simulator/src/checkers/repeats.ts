@@ -25,8 +25,7 @@ export function checkRepeats(
   const law = new KeyValueLaw()
   const changedIn = new Map<string, number[]>()
   law.onChanges = (number, changes) => {
-    for (const change of changes)
-      if ('key' in change) changedIn.set(change.key, [...(changedIn.get(change.key) ?? []), number])
+    for (const change of changes) if ('key' in change) changedIn.getOrInsert(change.key, []).push(number)
   }
   /** By the id of a tag, the result of the first decree with it. */
   const firstResults = new Map<string, string>()

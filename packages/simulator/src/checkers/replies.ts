@@ -34,7 +34,7 @@ export function checkReplies(
       verdict.wrong(
         `${textOfExchange(exchange)} has got two replies: ${[reply, second].map((each) => (each?.type === 'error' ? each.code : each?.type))}`,
       )
-    if (reply?.type === 'answer') answered.set(reply.decree, [...(answered.get(reply.decree) ?? []), [exchange, reply]])
+    if (reply?.type === 'answer') answered.getOrInsert(reply.decree, []).push([exchange, reply])
   }
   for (let number = 0; number <= decrees.length && verdict.isClean; number++) {
     const decree = decrees[number - 1]

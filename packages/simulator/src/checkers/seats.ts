@@ -85,10 +85,8 @@ export class SeatChecker {
 
   private noteVotes(birth: Birth, { ballot, from, to }: Voted): void {
     const text = ballotText(ballot)
-    const poll: Poll = this.polls.get(text) ?? { ballot, votes: new Map() }
-    this.polls.set(text, poll)
-    const ranges = poll.votes.get(birth) ?? []
-    poll.votes.set(birth, ranges)
+    const poll: Poll = this.polls.getOrInsertComputed(text, () => ({ ballot, votes: new Map() }))
+    const ranges = poll.votes.getOrInsert(birth, [])
     const last = ranges.at(-1)
     if (last !== undefined && last.from <= from && from <= last.to + 1) last.to = Math.max(last.to, to)
     else ranges.push({ from, to })

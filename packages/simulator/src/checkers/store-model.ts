@@ -69,7 +69,7 @@ export class Versions<Name, Value> {
 
   set(decree: number, name: Name, value: Value | null): void {
     this.all.set(name, [...this.of(name).filter(({ from }) => from < decree), { from: decree, value }])
-    this.changed.set(decree, (this.changed.get(decree) ?? new Map()).set(name, value))
+    this.changed.getOrInsertComputed(decree, () => new Map()).set(name, value)
   }
 }
 

@@ -150,7 +150,7 @@ export class Duels {
   private stall(from: PriestHost, to: PriestHost): void {
     const mend = this.world.links.cut(from.hostname, to.hostname)
     this.site.repairLater(mend, this.chance.between(...LINK_MS))
-    this.stallsTo.set(to, [...(this.stallsTo.get(to) ?? []), mend])
+    this.stallsTo.getOrInsert(to, []).push(mend)
   }
 
   private log(text: string): void {

@@ -79,9 +79,7 @@ export class Scene {
 
   /** Whether the programs of this run have a habit. Runs without it reach the states that it would disturb. */
   habit(name: string, share: number): boolean {
-    const has = this.habits.get(name) ?? new Chance(`${this.world.plan.seed}`).split(name).happens(share)
-    this.habits.set(name, has)
-    return has
+    return this.habits.getOrInsertComputed(name, () => new Chance(`${this.world.plan.seed}`).split(name).happens(share))
   }
 
   /**

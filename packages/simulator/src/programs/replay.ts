@@ -44,9 +44,7 @@ export class Replay {
   /** Returns the changes of `keys`, oldest first. */
   changesOf(keys: Keys): readonly KeyChange[] {
     if ('key' in keys) return this.byKey.get(keys.key) ?? []
-    const changes = this.byKeys.get(keys.prefix) ?? this.changes.filter(({ key }) => isWithin(keys, key))
-    this.byKeys.set(keys.prefix, changes)
-    return changes
+    return this.byKeys.getOrInsertComputed(keys.prefix, () => this.changes.filter(({ key }) => isWithin(keys, key)))
   }
 
   /** Returns the decrees that set `key` to `value`, or deleted it if `value` is null. */
@@ -90,7 +88,5 @@ export class Replay {
 }
 
 function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  const list = lists.get(key) ?? []
-  list.push(item)
-  lists.set(key, list)
+  lists.getOrInsert(key, []).push(item)
 }

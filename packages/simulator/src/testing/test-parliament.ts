@@ -202,13 +202,9 @@ function namesFrom(priests: number | readonly string[]): readonly Name[] {
 }
 
 /** @returns a listening god (supervisor), and a promise that resolves at the founding */
-async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded: Promise<void> }> {
-  let onFounded = () => {}
-  let onStopped = (_why: string) => {}
-  const founded = new Promise<void>((resolve, reject) => {
-    onFounded = resolve
-    onStopped = (why) => reject(new ParliamentError('USAGE', why))
-  })
+async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded: Promise<unknown> }> {
+  const { promise: founded, resolve: onFounded, reject } = Promise.withResolvers<unknown>()
+  const onStopped = (why: string) => reject(new ParliamentError('USAGE', why))
   // Avoid an unhandled rejection: if the priests fail first, nobody awaits this promise.
   founded.catch(() => {})
   const god = new God({
