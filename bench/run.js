@@ -9,11 +9,11 @@ import { Process } from '../testing/processes/process.js'
 import { runBenchmark } from './measure.js'
 import { isInstalled } from './peers/servers.js'
 import { buildCommit, commitOf, isBuilt } from './product.js'
+import { Run } from './rounds.js'
 import { SIDES } from './sides.js'
 import { figuresTable } from './tables.js'
-import { Run } from './turns.js'
 
-/** @import { Plan, Scenario } from './turns.js' */
+/** @import { Plan, Scenario } from './rounds.js' */
 
 const SCENARIOS = readdirSync(new URL('scenarios', import.meta.url)).map((file) => basename(file, '.js'))
 

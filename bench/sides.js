@@ -10,7 +10,7 @@ import { startRedlock } from './peers/redlock.js'
 import { startFarAway, startProduct, startServed } from './product.js'
 
 /** @import { Side } from './measure.js' */
-/** @import { Plan } from './turns.js' */
+/** @import { Plan } from './rounds.js' */
 /**
  * @typedef {import('../testing/processes/cluster.js').ClusterOptions & { roundTripMs?: number }} Setup
  * @typedef {(folder: string, plan: Plan, setup: Setup) => Promise<Side>} Start

@@ -26,12 +26,12 @@ export function table(head, rows) {
   return rows.length === 0 ? '' : markdown(filled(head), rows.map(filled))
 }
 
-/** The median of each figure, with a column for each side. @param {import('./turns.js').Run} run */
-export function figuresTable({ turns, plan: { sides } }, heading = 'what') {
-  const units = new Map(turns.flatMap(({ figures }) => Object.entries(figures)))
+/** The median of each figure, with a column for each side. @param {import('./rounds.js').Run} run */
+export function figuresTable({ measurements, plan: { sides } }, heading = 'what') {
+  const units = new Map(measurements.flatMap(({ figures }) => Object.entries(figures)))
   const rows = [...units].map(([title, [, unit]]) => {
     const valuesOf = (/** @type {string} */ side) =>
-      turns.flatMap((turn) => (turn.side === side ? (turn.figures[title]?.[0] ?? []) : []))
+      measurements.flatMap((measurement) => (measurement.side === side ? (measurement.figures[title]?.[0] ?? []) : []))
     return [title, ...sides.map((side) => cell(median(valuesOf(side)), unit))]
   })
   return table([heading, ...sides.map(titleOf)], rows)

@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import { setImmediate as nextIteration, setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { BLOCK_BYTES, readHeader } from '@paxon/ledger'
@@ -144,7 +144,7 @@ async function cutWithinChangeOfFormat({ cluster, cut }, round) {
   const count = await writeThrough(cluster, 'format/', INCREMENTS_MIN, async () => {
     assert(!hasBegun(), 'A page has the latest format while the level is held.')
     await cut(rising)
-    for (const end = Date.now() + DEADLINE_MS; !hasBegun(); await nextTurn())
+    for (const end = Date.now() + DEADLINE_MS; !hasBegun(); await nextIteration())
       assert(Date.now() < end, 'No page gets the latest format.')
     await cut(rising)
     atCut = latestFormats()

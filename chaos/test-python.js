@@ -18,12 +18,12 @@ const TTLS_MS = { long: 30_000, short: 2_000 }
 const IDLE_MS_MAX = TTLS_MS.long / 2
 /** Leases of the short lock run out meanwhile, so that a thawed priest may hand out a grant that has ended. */
 const FROZEN_MS = 2 * TTLS_MS.short
-const TURN_MS = 90_000
+const WAIT_MS = 90_000
 
 const { values } = parseArgs({ options: { seed: { type: 'string' }, example: { type: 'string' } } })
 const seed = Number(values.seed ?? Date.now() % 1_000_000)
 const random = new Random(seed)
-const parliament = new Cluster({ deadlineMs: TURN_MS, spawn: { detached: true } })
+const parliament = new Cluster({ deadlineMs: WAIT_MS, spawn: { detached: true } })
 
 /** @typedef {{ token: number, from: number, to: number }} Hold times in ms */
 /** @type {{ lock: string, worker: import('../testing/processes/process.js').Process }[]} */
@@ -88,7 +88,7 @@ const eachHoldsAgain = () =>
   Promise.all(
     workers.map(({ worker }) => {
       const wanted = worker.count('"token"') + 2
-      return worker.until('the lock', () => worker.count('"token"') >= wanted || undefined, TURN_MS)
+      return worker.until('the lock', () => worker.count('"token"') >= wanted || undefined, WAIT_MS)
     }),
   )
 

@@ -28,7 +28,7 @@ export async function startRedlock(folder) {
     return Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)])
   }
   const connect = async ({ inFlight = 1 } = {}) => {
-    // Pipelining sends the commands of one turn of the event loop together, which only delays a lone one.
+    // Pipelining sends the commands of one iteration of the event loop together, which only delays a lone one.
     const options = { host: '127.0.0.1', tls: { ca }, enableAutoPipelining: inFlight > 1 }
     // A connection is refused until its server has started. A command that fails for good still rejects.
     const servers = ports.map((port) => new Redis({ ...options, port }).on('error', () => {}))

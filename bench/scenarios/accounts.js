@@ -13,12 +13,12 @@ import { figuresTable } from '../tables.js'
  * @typedef {import('paxon/client').Citizen} Citizen
  * @typedef {{ cluster: Cluster, president: string, secret: string }} Team one way into a parliament
  * @typedef {(citizen: Citizen, n: number) => Promise<unknown>} Call
- * @typedef {import('../turns.js').Figures} Figures
+ * @typedef {import('../rounds.js').Figures} Figures
  */
 
 const VALUE = 'x'.repeat(100)
 const IN_FLIGHT = 64
-/** The two sides take so many turns in a round, since the speed of a machine drifts within seconds. */
+/** The two sides take so many measurements in a round, since the speed of a machine drifts within seconds. */
 const SLICES = 10
 const CONNECTS_IN_SLICE = 10
 /** A flood offers so many times this limit, for so many times `seconds`, which outlasts the deadline of its writes. */
@@ -35,7 +35,7 @@ const put = (citizen, n) => citizen.put(keyOf(n), VALUE)
 /** @type {Call} */
 const get = (citizen, n) => citizen.get(keyOf(n))
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about:
     'An account beside an entry of the rights file, and what limits do to a flood and its neighbour. The size counts accounts.',
@@ -66,7 +66,7 @@ export const scenario = {
     }
     /** The order alternates from round to round. */
     const limitedWasFirst = new Set()
-    await run.inTurns(async (side, each) => (await cases[each]?.(side === 'against' ? other : account)) ?? {})
+    await run.measureEach(async (side, each) => (await cases[each]?.(side === 'against' ? other : account)) ?? {})
 
     /** @param {Team} one @param {Team} other @param {Call} call */
     async function ratio(one, other, call) {
@@ -94,9 +94,9 @@ export const scenario = {
       const failed = { limited: 0, free: 0 }
       /** @type {(keyof typeof p99)[]} */
       const kinds = ['limited', 'free']
-      const turn = `${way} ${cluster.dir}`
-      if (!limitedWasFirst.delete(turn)) limitedWasFirst.add(turn)
-      for (const kind of limitedWasFirst.has(turn) ? kinds : kinds.reverse()) {
+      const measurement = `${way} ${cluster.dir}`
+      if (!limitedWasFirst.delete(measurement)) limitedWasFirst.add(measurement)
+      for (const kind of limitedWasFirst.has(measurement) ? kinds : kinds.reverse()) {
         const rate = kind === 'limited' ? FLOOD.rate : null
         await accounts.set(FLOODER, { rate })
         // A neighbour that was kept would begin the second flood with all the connections of the first.
@@ -150,7 +150,7 @@ export const scenario = {
 
 /**
  * Starts a parliament with so many entries in its rights file.
- * @param {import('../turns.js').Run} run @param {string} name @param {number} count @param {string} [release]
+ * @param {import('../rounds.js').Run} run @param {string} name @param {number} count @param {string} [release]
  * @returns {Promise<Team>}
  */
 async function start(run, name, count, release) {

@@ -11,7 +11,7 @@ import { startProduct } from '../product.js'
 import { cell, table, titleOf } from '../tables.js'
 
 /** @import { Cluster } from '../../testing/processes/cluster.js' */
-/** @import { Scenario } from '../turns.js' */
+/** @import { Scenario } from '../rounds.js' */
 /** @typedef {(cluster: Cluster, seconds: number, flags: string[]) => Promise<() => unknown>} Fault gives its end */
 
 /** A page that has not written by then counts as having taken this long. */
@@ -75,10 +75,10 @@ export const scenario = {
       const { outputFiles } = await build({ stdin: { contents: PAGE, resolveDir: clone }, bundle: true, write: false })
       sides[side] = { cluster, script: outputFiles[0]?.text ?? '' }
     }
-    await run.inTurns(async (side, name) => {
+    await run.measureEach(async (side, name) => {
       const { cluster, script } = entryOf(sides, side)
       const [kind, fault = ''] = name.split('-')
-      // A browser remembers failed sockets, so each turn has a new one.
+      // A browser remembers failed sockets, so each measurement has a new one.
       const browser = await (kind === 'firefox' ? launchFirefox() : launchBrowser())
       try {
         /** @type {Record<'goto' | 'evaluate', (text: string) => Promise<unknown>>} */

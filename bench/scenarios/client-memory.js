@@ -55,7 +55,7 @@ const CASES = {
   },
 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about:
     'The most that clients can make a priest with a full store and a heap of 256 MiB keep. The size is in percent.',
@@ -66,7 +66,7 @@ export const scenario = {
   async measure(run) {
     const { spawn, read } = memoryProbe(run.folder, '--max-old-space-size=256')
     const scaled = (/** @type {number} */ full) => Math.ceil((full * run.plan.size) / 100)
-    /** @param {string} side @param {string} name @returns {Promise<import('../turns.js').Figures>} */
+    /** @param {string} side @param {string} name @returns {Promise<import('../rounds.js').Figures>} */
     async function measure(side, name) {
       // The raw client cannot prove a secret, which `serve` requires.
       const priest = await run.start(side, { mode: 'up', count: 1, spawn })
@@ -87,7 +87,7 @@ export const scenario = {
         await priest.stop()
       }
     }
-    await run.inTurns(measure, { stuckMs: 600_000 })
+    await run.measureEach(measure, { stuckMs: 600_000 })
   },
 }
 

@@ -1,11 +1,11 @@
 // @ts-check
 import { whole } from '../../testing/figures.js'
 import { inParallel, MIB, median, memoryProbe } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
-import { withClients } from '../turns.js'
 
-/** @import { Figures, Scenario } from '../turns.js' */
+/** @import { Figures, Scenario } from '../rounds.js' */
 
 const AT_ONCE = 50
 const LISTS = 3
@@ -19,7 +19,7 @@ export const scenario = {
   tiny: { size: 20 },
   async measure(run) {
     const { spawn, read } = memoryProbe(run.folder)
-    await run.inTurns(async (name) => {
+    await run.measureEach(async (name) => {
       // All clients are at one priest, so their list is as long as it can be.
       const priest = await run.start(name, { count: 1, spawn })
       return await withClients(priest, async (side) => {

@@ -1,6 +1,6 @@
 // @ts-check
 import { entryOf, median, sum, times } from '../measure.js'
-import { withClients } from '../turns.js'
+import { withClients } from '../rounds.js'
 
 /** @typedef {(client: import('../measure.js').Client, key: string) => Promise<unknown>} Add */
 
@@ -10,7 +10,7 @@ const CALLS = {
   atomically: (client, key) => client.atomically(async (tx) => tx.put(key, `${Number((await tx.get(key)).value) + 1}`)),
 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'How fast and how fairly --size clients count one key, each with one call at a time.',
   sides: ['serve', 'against'],
@@ -21,7 +21,7 @@ export const scenario = {
     const { size, seconds } = run.plan
     const sides = await run.startAll()
     let keys = 0
-    await run.inTurns((name, call) =>
+    await run.measureEach((name, call) =>
       withClients(entryOf(sides, name), async (side) => {
         const [key, add] = [`counter-${keys++}`, entryOf(CALLS, call)]
         const clients = await Promise.all(times(size, () => side.connect()))

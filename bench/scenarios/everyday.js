@@ -12,7 +12,7 @@ const RATES = { idle: 0, 'puts-10': 10, 'puts-100': 100, warm: 100 }
 /** The first puts cost more, until V8 has compiled their path. The case `warm` comes after so many. */
 const WARM_PUTS = 10_000
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'The CPU time and memory of three servers that are idle, or get a few puts a second.',
   sides: ['serve', 'against', 'etcd'],
@@ -36,7 +36,7 @@ export const scenario = {
         for (const { client } of Object.values(sides))
           await inParallel(run.plan.isTiny ? 20 : WARM_PUTS, 1, (n) => client.put(keyOf(n), VALUE))
       const options = { cases: [name], isTogether: name === 'idle' }
-      await run.inTurns((side) => costOf(name, entryOf(sides, side), run.plan.seconds), options)
+      await run.measureEach((side) => costOf(name, entryOf(sides, side), run.plan.seconds), options)
     }
   },
   tables: (run) => [figuresTable(run, 'the three servers together')],
@@ -44,7 +44,7 @@ export const scenario = {
 
 /**
  * @param {string} name of the case @param {{ pids: number[], client: Client }} side @param {number} seconds
- * @returns {Promise<import('../turns.js').Figures>}
+ * @returns {Promise<import('../rounds.js').Figures>}
  */
 async function costOf(name, { pids, client }, seconds) {
   const rate = entryOf(RATES, name)

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../testing/eventually.js'
 import { signal } from '../../testing/processes/machine.js'
 import { entryOf, keyOf, median, sum, timed, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf, urlOf, urlsOf } from '../sides.js'
 import { cell, table, titleOf } from '../tables.js'
-import { withClients } from '../turns.js'
 import { VALUE } from '../values.js'
 
 /** @import { Client, Side } from '../measure.js' */
-/** @import { Figures, Plan, Scenario } from '../turns.js' */
+/** @import { Figures, Plan, Scenario } from '../rounds.js' */
 /** @typedef {[role: 'president' | 'follower', begin: NodeJS.Signals, end?: NodeJS.Signals]} Fault */
 
 const WRITERS = 8
@@ -44,7 +44,7 @@ export const scenario = {
   canRun: (side, name) => side !== 'etcd' || name === 'president-frozen',
   async measure(run) {
     const sides = await run.startAll({ restart: true })
-    await run.inTurns((name, given) => {
+    await run.measureEach((name, given) => {
       const [fault = '', ttlMs = TTL_MS] = given.split('=')
       return withClients(entryOf(sides, name), (side) =>
         side.cluster ? failOnce(side, entryOf(FAULTS, fault), run.plan, Number(ttlMs)) : freezeLeader(side),

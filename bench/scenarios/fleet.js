@@ -4,12 +4,12 @@ import { whole } from '../../testing/figures.js'
 import { signal } from '../../testing/processes/machine.js'
 import { startCrowd, TTL_MS } from '../crowd.js'
 import { cpuTimeOf, inParallel, median, procFile, sum, timed, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf, urlOf, urlsOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
-import { withClients } from '../turns.js'
 import { VALUE } from '../values.js'
 
-/** @import { Figures, Plan, Scenario } from '../turns.js' */
+/** @import { Figures, Plan, Scenario } from '../rounds.js' */
 /** @typedef {ReturnType<typeof startCrowd>} Crowd */
 
 const KEYS = 100
@@ -26,7 +26,7 @@ export const scenario = {
   // The clients of etcd know one member each.
   canRun: (side, name) => side !== 'etcd' || name === 'idle',
   async measure(run) {
-    /** Each turn has new servers, since a kill moves the clients. @param {string} name @param {string} victim */
+    /** Each measurement has new servers, since a kill moves the clients. @param {string} name @param {string} victim */
     async function measure(name, victim) {
       const servers = await run.start(name)
       const crowds = await Promise.all(times(PROCESSES, () => run.started(startCrowd(servers))))
@@ -36,7 +36,7 @@ export const scenario = {
         for (const each of [...crowds, servers]) await each.stop()
       }
     }
-    await run.inTurns(measure, { stuckMs: 180_000 + 50 * run.plan.size })
+    await run.measureEach(measure, { stuckMs: 180_000 + 50 * run.plan.size })
   },
   tables: (run) => [figuresTable(run, `${whole(run.plan.size)} clients`)],
 }

@@ -8,12 +8,12 @@ import { quantile } from '../../testing/figures.js'
 import { FLOODS, flood, stock } from '../../testing/processes/floods.js'
 import { Process } from '../../testing/processes/process.js'
 import { entryOf, median, timed, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf, urlOf, urlsOf } from '../sides.js'
 import { cell, table, titleOf } from '../tables.js'
-import { withClients } from '../turns.js'
 
 /** @import { Side } from '../measure.js' */
-/** @import { Figures, Scenario } from '../turns.js' */
+/** @import { Figures, Scenario } from '../rounds.js' */
 
 const KINDS = Object.fromEntries(['nothing', 'storm', ...FLOODS].map((kind) => [kind.replaceAll(' ', '-'), kind]))
 /** Those that etcd-flooder.js has too. */
@@ -43,7 +43,7 @@ export const scenario = {
     for (const [name, kind] of Object.entries(KINDS).filter(([name]) => run.plan.cases.includes(name))) {
       const measure = (/** @type {string} */ side) =>
         withClients(entryOf(sides, side), (system) => beside(kind, system, entryOf(decrees, side), run.plan.seconds))
-      await run.inTurns(measure, { cases: [name] })
+      await run.measureEach(measure, { cases: [name] })
     }
   },
   tables(run) {
@@ -91,7 +91,7 @@ async function beside(kind, side, decree, seconds) {
     const ms = await Promise.all(reads)
     const floodedMs = performance.now() - startedAt
     const { done = 0 } = (await flooder?.stop()) ?? {}
-    // What the flood has left in the queues would disturb the next turn.
+    // What the flood has left in the queues would disturb the next measurement.
     await quiet.put('plan', 'ready')
     figures[`99th percentile ${role}`] = [Number(quantile(ms, 0.99)), 'ms']
     figures[`median ${role}`] = [median(ms), 'ms']

@@ -7,7 +7,7 @@ import { isOnPath } from '../../testing/processes/machine.js'
 import { times } from '../measure.js'
 import { figuresTable } from '../tables.js'
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'The longest pause in writes with bad networks and disks. A trial waits at most --seconds for a recovery.',
   sides: ['serve', 'against', 'etcd'],
@@ -38,7 +38,7 @@ export const scenario = {
     for (const { side, fault, error, pauseMs, isStalled } of results) {
       const seconds = isStalled ? Number.POSITIVE_INFINITY : pauseMs / 1_000
       if (error === undefined)
-        run.turns.push({ side, name: fault, figures: { [faultOf(fault).title]: [seconds, 's'] } })
+        run.measurements.push({ side, name: fault, figures: { [faultOf(fault).title]: [seconds, 's'] } })
     }
   },
   tables: (run) => [figuresTable(run, 'fault')],

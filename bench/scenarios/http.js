@@ -20,7 +20,7 @@ const CASES = {
   'get-64': { title: 'linearizable reads by 64 callers', call: 'get', callers: 64 },
 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: "Puts and reads over HTTPS on kept connections to the leader, beside etcd's JSON gateway.",
   sides: ['serve', 'against', 'etcd'],
@@ -38,7 +38,7 @@ export const scenario = {
       for (const { call, callers } of Object.values(CASES)) await rateOf(client[call], callers, seconds)
       clients[name] = client
     }
-    await run.inTurns(async (side, name) => {
+    await run.measureEach(async (side, name) => {
       const { title, call, callers } = entryOf(CASES, name)
       return { [title]: [await rateOf(entryOf(clients, side)[call], callers, run.plan.seconds), '/s'] }
     })

@@ -6,12 +6,12 @@ import { eventually } from '../../testing/eventually.js'
 import { quantile, whole } from '../../testing/figures.js'
 import { ownEnvironment } from '../../testing/processes/process.js'
 import { cpuTimeOf, entryOf, inParallel, MIB, peakMiBOf, timed, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf, urlOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
-import { withClients } from '../turns.js'
 
 /** @import { Client, Side } from '../measure.js' */
-/** @import { Figures, Run, Scenario } from '../turns.js' */
+/** @import { Figures, Run, Scenario } from '../rounds.js' */
 /** @typedef {{ side: Side, client: Client, run: Run }} Trial */
 /** @typedef {(trial: Trial) => Promise<number>} Step it gives the time that counts, in ms */
 
@@ -63,7 +63,7 @@ async function tryOut(run, name) {
     const [client, bystander] = [await side.connect(), await side.connect()]
     for (const step of Object.keys(STEPS).filter((each) => each === 'fill' || wanted.includes(each))) {
       const figures = await watched(step, { side, client, run }, bystander)
-      if (wanted.includes(step)) run.turns.push({ side: name, name: step, figures })
+      if (wanted.includes(step)) run.measurements.push({ side: name, name: step, figures })
     }
   })
   await started.stop()

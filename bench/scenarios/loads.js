@@ -2,17 +2,17 @@
 import { soon } from '../../testing/eventually.js'
 import { cpuTimeOf, entryOf, inParallel, load, median, peakMiBOf, times } from '../measure.js'
 import { LOADS } from '../operations.js'
+import { withClients } from '../rounds.js'
 import { SIDES } from '../sides.js'
 import { cell, table, titleOf } from '../tables.js'
-import { withClients } from '../turns.js'
 
 /** @import { Side } from '../measure.js' */
-/** @import { Figures, Run, Scenario } from '../turns.js' */
+/** @import { Figures, Run, Scenario } from '../rounds.js' */
 
 const PUTS = Object.keys(LOADS).filter((name) => name.startsWith('put-'))
 const PEERS = ['etcd', 'redlock', 'baseline']
 /** Warming up alternates too: of equal parliaments the one that was warmed up last is faster for minutes. */
-const WARM_UP_TURNS = 2
+const WARM_UP_RUNS = 2
 /**
  * Each load runs for this part of a measurement before it is measured. Its clients are new, and with another load the
  * batches have other shapes, so V8 optimizes the code again.
@@ -45,13 +45,13 @@ export const scenario = {
         client.close()
       }
     /** @param {string} side @param {string} name @param {number} settle @param {number} time */
-    const turn = (side, name, settle, time) =>
-      withClients(entryOf(sides, side), (system) => takeTurn(system, name, settle, time)).finally(sides[side]?.tidy)
-    for (const { side, name } of times(warmUp > 0 ? WARM_UP_TURNS : 0, () => run.pairs()).flat()) {
-      const time = warmUp / WARM_UP_TURNS / loadsOf(side).length
-      await soon(`warming up ${side} with ${name}`, turn(side, name, 0, time), 1_000 * (time + 60))
+    const measure = (side, name, settle, time) =>
+      withClients(entryOf(sides, side), (system) => measureLoad(system, name, settle, time)).finally(sides[side]?.tidy)
+    for (const { side, name } of times(warmUp > 0 ? WARM_UP_RUNS : 0, () => run.pairs()).flat()) {
+      const time = warmUp / WARM_UP_RUNS / loadsOf(side).length
+      await soon(`warming up ${side} with ${name}`, measure(side, name, 0, time), 1_000 * (time + 60))
     }
-    await run.inTurns((side, name) => turn(side, name, warmUp > 0 ? seconds * SETTLE_PART : 0, seconds))
+    await run.measureEach((side, name) => measure(side, name, warmUp > 0 ? seconds * SETTLE_PART : 0, seconds))
     if (atLeast === 0) return
     // The best round counts, because other load on the machine only ever lowers the ratio.
     const part = Math.min(
@@ -72,7 +72,7 @@ export const scenario = {
  * @param {Side} side @param {string} name @param {number} settle @param {number} seconds
  * @returns {Promise<Figures>}
  */
-async function takeTurn(side, name, settle, seconds) {
+async function measureLoad(side, name, settle, seconds) {
   const { clients: count = 1, inFlight, operationOf, run, value } = entryOf(LOADS, name)
   const clients = side.load ? [] : await Promise.all(times(count, () => side.connect({ inFlight })))
   const runFor = (/** @type {number} */ time) =>
@@ -150,7 +150,7 @@ function costs(run) {
 }
 
 /** @param {Run} run */
-function peaks({ turns }) {
-  const last = new Map(turns.map(({ side, figures: { peak } }) => [titleOf(side), peak ? cell(...peak) : '']))
+function peaks({ measurements }) {
+  const last = new Map(measurements.map(({ side, figures: { peak } }) => [titleOf(side), peak ? cell(...peak) : '']))
   return table(['side', 'peak memory of a server, over all its loads'], [...last])
 }

@@ -5,7 +5,7 @@ import { whole } from '../../testing/figures.js'
 import { clusterOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'The time of "import --sync" and of "undo" for --size keys, with the start of Node.',
   sides: ['serve', 'against'],
@@ -16,8 +16,8 @@ export const scenario = {
     const { size } = run.plan
     const file = join(run.folder, 'settings.env')
     writeFileSync(file, Array.from({ length: size }, (_, n) => `SETTING_${n}=value ${n}\n`).join(''))
-    await run.inTurns(async (name) => {
-      // Each turn gets a new parliament, so that all read equally long histories.
+    await run.measureEach(async (name) => {
+      // Each measurement gets a new parliament, so that all read equally long histories.
       const side = await run.start(name)
       /** @param {string[]} words */
       const timed = async (...words) => {

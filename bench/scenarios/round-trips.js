@@ -3,9 +3,9 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { entryOf, inParallel, median, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { urlOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
-import { withClients } from '../turns.js'
 
 /**
  * @typedef {(client: import('../measure.js').Client) => Promise<unknown>} Call
@@ -57,7 +57,7 @@ const ROWS = {
   'lock-wanted': ['a lock that 8 clients want, for each grant', wantedLock],
 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'The round trips of each call, behind proxies that delay every link. The size is a round trip in ms.',
   sides: ['serve', 'against', 'etcd'],
@@ -97,7 +97,7 @@ export const scenario = {
         isTogether: run.plan.parallel > 1,
         stuckMs: 60_000 + quietMs + 5_000 * roundTripMs,
       }
-      await run.inTurns(
+      await run.measureEach(
         async (side) => ({ [title]: [await withClients(entryOf(sides, side), tripsAt), unit] }),
         options,
       )

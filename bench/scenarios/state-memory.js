@@ -34,7 +34,7 @@ const ENTRIES = {
     ),
 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'The heap that each of --size entries takes in the law alone, beside what the memory limit counts.',
   sides: ['serve'],
@@ -49,8 +49,8 @@ export const scenario = {
       collect()
       return process.memoryUsage().heapUsed
     }
-    await run.inTurns(async (_, name) => {
-      // Only after a pause can the store of the last turn be collected.
+    await run.measureEach(async (_, name) => {
+      // Only after a pause can the store of the last measurement be collected.
       await sleep(10)
       const before = heapUsed()
       const law = new KeyValueLaw()

@@ -4,18 +4,18 @@ import { EventEmitter, once } from 'node:events'
 import { whole } from '../../testing/figures.js'
 import { residentBytes } from '../../testing/processes/machine.js'
 import { entryOf, inParallel, keyOf, MIB, timed, times } from '../measure.js'
+import { withClients } from '../rounds.js'
 import { clusterOf, urlsOf } from '../sides.js'
 import { figuresTable } from '../tables.js'
-import { withClients } from '../turns.js'
 import { VALUE } from '../values.js'
 
 /** @import { Client, Side } from '../measure.js' */
-/** @typedef {(side: Side, after: number, count: number) => Promise<import('../turns.js').Figures>} Read */
+/** @typedef {(side: Side, after: number, count: number) => Promise<import('../rounds.js').Figures>} Read */
 
 /** How many changes were missed, as a multiple of the size. @type {Record<string, [number, Read]>} */
 const CASES = { short: [10, catchUp], long: [100, catchUp], crowd: [1, comeBack], consume: [50, countBacklog] }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about:
     'A consumer catches up on 10 and 100 times --size changes, and --size consumers on --size changes each. `consume` counts 50 times --size.',
@@ -37,7 +37,7 @@ export const scenario = {
           positions[side] ??= await writeBacklog(system, count)
           return await read(system, positions[side], count)
         })
-      await run.inTurns(measure, { cases: [name], stuckMs: 120_000 + 2 * count })
+      await run.measureEach(measure, { cases: [name], stuckMs: 120_000 + 2 * count })
     }
   },
   tables: (run) => [figuresTable(run, 'what a consumer has missed')],

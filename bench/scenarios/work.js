@@ -6,7 +6,7 @@ import { VALUE } from '../values.js'
 
 const WORKERS = { one: 1, eight: 8 }
 
-/** @type {import('../turns.js').Scenario} */
+/** @type {import('../rounds.js').Scenario} */
 export const scenario = {
   about: 'How fast the workers of examples/work finish a backlog of --size items whose work takes no time.',
   sides: ['serve', 'against'],
@@ -16,7 +16,7 @@ export const scenario = {
   async measure(run) {
     const { size } = run.plan
     const sides = await run.startAll()
-    await run.inTurns(async (side, name) => {
+    await run.measureEach(async (side, name) => {
       const cluster = clusterOf(entryOf(sides, side))
       const [writer, workers] = [cluster.citizen(), times(entryOf(WORKERS, name), () => cluster.citizen())]
       await inParallel(size, 64, (n) => writer.put(`todo/${n}`, VALUE))

@@ -39,7 +39,7 @@ export async function runTrials(trials, { parallel, keep }) {
   for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => process.exit(130))
   const results = []
   const next = trials.entries()
-  async function inTurn() {
+  async function worker() {
     for (const [i, trial] of next) {
       const begin = performance.now()
       const result = await runOne({ ...trial, folder, keep: keep && join(keep, `${i + 1}-${trial.fault}`) })
@@ -49,7 +49,7 @@ export async function runTrials(trials, { parallel, keep }) {
       console.error(`${what} took ${seconds(performance.now() - begin)}: ${outcome}`)
     }
   }
-  await Promise.all(Array.from({ length: parallel }, inTurn))
+  await Promise.all(Array.from({ length: parallel }, worker))
   return results
 }
 

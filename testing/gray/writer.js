@@ -36,10 +36,10 @@ export class Writer {
   /** Writes so many other keys as fast as it can. */
   async fill(count) {
     let written = 0
-    const inTurn = async () => {
+    const worker = async () => {
       while (written < count) await this.#system.putAside(`fill/${written++}`, noise(200))
     }
-    await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, inTurn))
+    await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, worker))
   }
 
   isSteady() {

@@ -35,8 +35,8 @@ export class Host {
   largestWrite = 0
   /** How the last life ended; null while it has not. */
   end: 'left' | ParliamentError | null = null
-  /** How often the priest has waited for the end of a turn, and for the end of a call. */
-  readonly waitedFor = { turns: 0, calls: 0 }
+  /** How often the priest has waited for the end of an iteration, and for the end of a call. */
+  readonly waitedFor = { iterations: 0, calls: 0 }
   /** How long the next sync or read of its disk takes, ms. */
   syncMs = () => 1
   /** How far this machine's clock is ahead of the others, ms. */
@@ -130,7 +130,7 @@ export class Host {
         }),
       )
     }
-    const counted = (of: 'turns' | 'calls') => (call: () => void) => {
+    const counted = (of: 'iterations' | 'calls') => (call: () => void) => {
       this.waitedFor[of] += 1
       soon(call)
     }
@@ -152,7 +152,7 @@ export class Host {
         disk: this.disk,
         chance,
         randomHex: (bytes) => hex(chance, bytes),
-        endOfTurn: counted('turns'),
+        endOfIteration: counted('iterations'),
         endOfCall: counted('calls'),
         residentBytes: () => 1,
         heapLimitBytes: this.heapLimitBytes,
@@ -186,7 +186,7 @@ export class Host {
     else call()
   }
 
-  /** Makes the call under way take so long: timers, turns and everything that arrives have to wait. */
+  /** Makes the call under way take so long: timers, iterations and everything that arrives have to wait. */
   work(ms: number): void {
     this.busyUntil = Math.max(this.busyUntil, this.island.clock.now()) + ms
   }

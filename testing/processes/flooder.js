@@ -50,7 +50,7 @@ for (const url of urls) {
   await citizen.get('plan')
   for (let i = 0; i < count; i++) void repeat(() => call(citizen, i, url))
 }
-// The calls leave at the end of this turn, or have left.
+// The calls leave at the end of this iteration, or have left.
 setImmediate(() => console.log(JSON.stringify({ event: 'flooding' })))
 
 /** @param {() => Promise<unknown>} once */

@@ -108,8 +108,8 @@ export class HostileFrames {
 
 /** The bytes in use on this process's heap and in its buffers, which lie outside the heap. */
 export async function heapInUse(): Promise<number> {
-  // Some objects are freed only after callbacks of a later turn.
-  for (let turn = 0; turn < 4; turn++) {
+  // Some objects are freed only after callbacks of a later iteration.
+  for (let iteration = 0; iteration < 4; iteration++) {
     await new Promise((resolve) => setImmediate(resolve))
     memoryInUse()
   }

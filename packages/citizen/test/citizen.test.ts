@@ -108,7 +108,7 @@ describe('what a citizen sends', () => {
     ])
   })
 
-  test('calls of one turn of the event loop share a frame, also when they are made upon answers', async () => {
+  test('calls of one iteration of the event loop share a frame, also when they are made upon answers', async () => {
     const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '0'))
     alpha.frames.length = 0

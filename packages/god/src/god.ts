@@ -341,9 +341,9 @@ export class God {
     const { name } = hello
     if (commonVersion(hello.versions) === null)
       return connection.close(CLOSE.VERSION, `this god speaks versions ${VERSIONS.join(' to ')}`)
-    if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
+    if (this.refuseLink({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
     this.countParliament(hello)
-    if (this.turnAway({ hello, connection })) return this.showRefused(hello)
+    if (this.refuseLink({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
     // While this priest was rejected, its address was hidden from some priests. Forget the address, so that
     // `shareAddress` treats it as new and sends it to all.
@@ -387,7 +387,7 @@ export class God {
     const parliamentOf = (status: FoundingStatus) => ('founding' in status ? status.founding.parliament : null)
     const before = parliamentOf(this.status)
     this.founder.toldParliament(hello)
-    const staying = [...this.links].flatMap(([name, link]) => (this.turnAway(link) ? [] : name))
+    const staying = [...this.links].flatMap(([name, link]) => (this.refuseLink(link) ? [] : name))
     if (parliamentOf(this.status) === before) return
     for (const name of this.addresses.keys()) if (!staying.includes(name)) this.addresses.delete(name)
   }
@@ -410,7 +410,7 @@ export class God {
   private heardAgain(connection: Connection, hello: GodHello): void {
     this.links.set(hello.name, { hello, connection })
     this.countParliament(hello)
-    if (this.turnAway({ hello, connection })) return
+    if (this.refuseLink({ hello, connection })) return
     this.heard(hello)
     this.shareAddress(hello.name, hello.address)
   }
@@ -430,7 +430,7 @@ export class God {
    * Closes a priest's connection if there is a `reason` to reject it, and returns whether it did. The priest keeps
    * retrying, so the reason is logged only once.
    */
-  private turnAway({ hello, connection }: Link, reason = this.founder.strangerReason(hello)): boolean {
+  private refuseLink({ hello, connection }: Link, reason = this.founder.strangerReason(hello)): boolean {
     if (reason === null) return false
     if (this.turnedAway.get(hello.name) !== reason)
       this.options.logger.warn(

@@ -61,7 +61,7 @@ export class Door implements HttpDoor {
   /** The long-lived requests (watches and lock waits) with their client program, and the count per program. */
   private readonly lasting = new Map<OpenRequest, string>()
   private readonly lastingByProgram = new Map<string, number>()
-  private turn: Promise<void> | null = null
+  private iteration: Promise<void> | null = null
   /** Null until the priest starts shutting down. */
   private onFinished: (() => void) | null = null
 
@@ -69,7 +69,7 @@ export class Door implements HttpDoor {
     const connectionsMax = Math.min(usual.connectionsMax, host.connectionsMax ?? usual.connectionsMax)
     const limits = stretched({ ...usual, connectionsMax }, host.roundTripMs, [
       'bodyMs',
-      'turnMs',
+      'queueMs',
       'outOfTouchMs',
       'finishMs',
     ])
@@ -91,7 +91,7 @@ export class Door implements HttpDoor {
       shares: new Shares(host, limits),
       bodyMs: limits.bodyMs,
       wholeListBytesMax: limits.wholeListBytesMax,
-      deadlineMs: limits.turnMs,
+      deadlineMs: limits.queueMs,
       answers,
     }
     this.streams = new Streams(host, limits)
@@ -177,7 +177,7 @@ export class Door implements HttpDoor {
     const body = await request.body(bodyBytesMax(route))
     const { record } = request.caller
     countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
-    await this.endOfTurn()
+    await this.endOfIteration()
     if (this.onFinished !== null) throw this.leavingError()
     const share = LASTING_SHARES[route.path]
     if (share !== undefined) this.admitLasting(request, share)
@@ -224,14 +224,14 @@ export class Door implements HttpDoor {
    * Waits for the end of the event loop iteration, so that requests arriving together share a frame, a batch and an
    * fsync.
    */
-  private endOfTurn(): Promise<void> {
-    this.turn ??= new Promise((resolve) =>
-      this.host.endOfTurn(() => {
-        this.turn = null
+  private endOfIteration(): Promise<void> {
+    this.iteration ??= new Promise((resolve) =>
+      this.host.endOfIteration(() => {
+        this.iteration = null
         resolve()
       }),
     )
-    return this.turn
+    return this.iteration
   }
 
   private clientOf(bearer: Bearer): Client {

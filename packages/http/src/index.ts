@@ -12,7 +12,7 @@
  * - callers.ts bounds connections, request bodies and unread responses.
  * - shares.ts bounds the large requests in flight per client program.
  * - limited-writes.ts and time-ahead.ts queue, order or reject the writes of rate-limited accounts.
- * - turns.ts is the wait that those queues and the shares have in common.
+ * - queue-wait.ts is the wait that those queues and the shares have in common.
  *
  * idempotency.ts turns the header `Idempotency-Key` into the tags by which the law carries out a write only once.
  *

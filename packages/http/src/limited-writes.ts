@@ -2,8 +2,8 @@ import { type Citizen, Withdrawal } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { HUNG_UP } from './error-statuses.ts'
-import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.ts'
-import { waitedTooLong, waitForTurn } from './turns.ts'
+import { waitedTooLong, waitInQueue } from './queue-wait.ts'
+import { isTooLate, startAt, textBytesIn, type WriteLimits } from './time-ahead.ts'
 
 type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
@@ -116,10 +116,10 @@ export class AccountWrites {
   /** How many it may have while the account is rate-limited: one after a refusal, and one more for each answer. */
   private window = 1
   /**
-   * How many turns go to the newest write. Each was left by the oldest, when its caller hung up. The callers of the
+   * How many places go to the newest write. Each was left by the oldest, when its caller hung up. The callers of the
    * next oldest are probably about to do the same, so strict order would serve only writes that nobody waits for.
    */
-  private freeTurns = 0
+  private freePlaces = 0
   private lastRefusal: ParliamentError | null = null
 
   constructor(name: string, bearer: Bearer, limit: AccountLimit, limited: LimitedWrites) {
@@ -159,10 +159,10 @@ export class AccountWrites {
   }
 
   /**
-   * Runs the part of a write that calls the citizen, when its turn has come. Releases and reads need no turn.
+   * Runs the part of a write that calls the citizen, when the queue lets it start. Releases and reads are not queued.
    * @param work gets the remaining deadline in ms if the write has waited
    */
-  async inTurn<T>(write: AccountWrite, work: (leftMs: number | null) => Promise<T>): Promise<T> {
+  async queued<T>(write: AccountWrite, work: (leftMs: number | null) => Promise<T>): Promise<T> {
     if (write.isRelease || write.writer.call.kind === 'read') return work(null)
     const { refusal } = this
     const begin = () => {
@@ -173,7 +173,7 @@ export class AccountWrites {
     else {
       const [signal, { deadlineAt }] = [write.writer.signal(), write]
       const tooLate = () => waitedTooLong(this.lastRefusal ?? refusal)
-      leftMs = await waitForTurn(this.limited.clock, this.waiting, { signal, deadlineAt, begin, tooLate })
+      leftMs = await waitInQueue(this.limited.clock, this.waiting, { signal, deadlineAt, begin, tooLate })
     }
     let isLimited = false
     try {
@@ -185,17 +185,17 @@ export class AccountWrites {
       // Other errors, such as a failed condition, have got past the rate limit just as a result has.
       if (!isLimited) this.window += 1
       this.sending -= 1
-      this.giveTurns()
+      this.startWaiting()
     }
   }
 
-  private giveTurns(): void {
+  private startWaiting(): void {
     while (this.waiting.size > 0 && this.sending < this.window) {
-      const [next] = this.freeTurns > 0 ? [...this.waiting].slice(-1) : this.waiting
-      this.freeTurns = Math.max(0, this.freeTurns - 1)
+      const [next] = this.freePlaces > 0 ? [...this.waiting].slice(-1) : this.waiting
+      this.freePlaces = Math.max(0, this.freePlaces - 1)
       next?.()
     }
-    this.freeTurns = Math.min(this.freeTurns, this.waiting.size)
+    this.freePlaces = Math.min(this.freePlaces, this.waiting.size)
   }
 
   callerGone(write: AccountWrite): void {
@@ -203,7 +203,7 @@ export class AccountWrites {
     if (write.heldBy === null) return write.abandon()
     if (this.line.has(write)) this.callersLeaveUntil = Math.max(this.callersLeaveUntil, write.deadlineAt)
     // Only the oldest write passes its turn on. Otherwise new writes could overtake a patient caller for ever.
-    if (write === this.oldest) this.freeTurns += 1
+    if (write === this.oldest) this.freePlaces += 1
     write.withdraw(write.heldBy)
   }
 
@@ -224,7 +224,7 @@ export class AccountWrites {
     const ahead = [...this.line].filter(
       (each) => !each.isWithdrawn && each.writer.program === writer.program && (awaitsShare || !each.awaitsShare),
     )
-    return Math.round(turnAt(ahead, this.bearer.limits?.() ?? NO_LIMITS, now) - now)
+    return Math.round(startAt(ahead, this.bearer.limits?.() ?? NO_LIMITS, now) - now)
   }
 
   private hold(write: AccountWrite, refusal: ParliamentError): void {

@@ -14,7 +14,7 @@ export const HTTP_LIMITS = {
   /** The size of a list of locks for a caller with HTTP/1.0, which is held until it is whole. It counts as unread. */
   wholeListBytesMax: 16 * MIB,
   /** The default request deadline, as in the client library. */
-  turnMs: 10_000,
+  queueMs: 10_000,
   /** Concurrent `/v1/history` requests. Each buffers up to 2 MiB of changes for a slow reader. */
   historiesMax: 32,
   /** Concurrent `/v1/past` requests. Each buffers its keys that have changed since a snapshot. */

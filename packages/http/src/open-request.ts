@@ -107,7 +107,7 @@ export class OpenRequest {
    * many bytes in flight (see `Shares`). A write then waits for its account's rate limit.
    * @param work gets `options` with the remaining deadline
    */
-  inTurn<Options extends object | undefined, T>(
+  queued<Options extends object | undefined, T>(
     kind: 'page' | 'call',
     options: Options,
     work: (options: Options) => Promise<T>,
@@ -129,13 +129,13 @@ export class OpenRequest {
   }
 
   /**
-   * Runs `work` when it is the turn of this request's write, which is at once unless the account is rate-limited.
+   * Runs `work` when this request's write may start, which is at once unless the account is rate-limited.
    * @param work gets `options` with the remaining deadline
    */
   inLine<Options extends object | undefined, T>(options: Options, work: (options: Options) => Promise<T>): Promise<T> {
     const { write, writes } = this
     if (write === null || writes === null) return work(options)
-    return writes.inTurn(write, (deadlineMs) => work(deadlineMs === null ? options : { ...options, deadlineMs }))
+    return writes.queued(write, (deadlineMs) => work(deadlineMs === null ? options : { ...options, deadlineMs }))
   }
 
   /** Aborts when the caller disconnects or the priest shuts down. Created lazily, since few requests wait long. */

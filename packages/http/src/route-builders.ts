@@ -81,7 +81,7 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
     noteKey(request.caller, given, body)
     noteRequest(routeCall, id, given)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
-    const call = (options: typeof given) => (kind === null ? answer(options) : request.inTurn(kind, options, answer))
+    const call = (options: typeof given) => (kind === null ? answer(options) : request.queued(kind, options, answer))
     await withinLimit({ id, writes }, request, given, given, call)
   }
   const path = `/v1/${id}`
@@ -110,7 +110,7 @@ export function byUrl<Takes extends z.ZodObject>(
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
     const answer = (options: typeof given) => run(call, options, texts)
     return withinLimit({ id, writes }, call.request, texts, given, (options) =>
-      call.request.inTurn('call', options, answer),
+      call.request.queued('call', options, answer),
     )
   }
   return { ...route, writes, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }

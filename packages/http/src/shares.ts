@@ -2,7 +2,7 @@ import type { HttpHost } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
 import { DoorFull } from './error-statuses.ts'
 import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.ts'
-import { waitedTooLong, waitForTurn } from './turns.ts'
+import { waitedTooLong, waitInQueue } from './queue-wait.ts'
 
 /** A potentially large call made for a request. */
 export interface LargeStep {
@@ -57,7 +57,7 @@ export class Shares {
   /**
    * Runs `work` once the program's quota allows.
    * @param work gets the remaining deadline
-   * @throws ParliamentError OVERLOADED if its turn does not come in time
+   * @throws ParliamentError OVERLOADED if the step cannot start in time
    */
   async run<T>(step: LargeStep, work: (deadlineMs: number | undefined) => Promise<T>): Promise<T> {
     // A read of a future decree bypasses the quota: it may wait until its deadline, and costs nothing meanwhile.
@@ -74,7 +74,7 @@ export class Shares {
     try {
       let { deadlineMs } = step
       if (share.bytes < SHARE_BYTES) begin()
-      else deadlineMs = await this.turnOf(step, share, begin)
+      else deadlineMs = await this.waitFor(step, share, begin)
       const before = step.writtenBytes()
       const result = await work(deadlineMs)
       // Keep the old estimate if nothing was written because the caller disconnected.
@@ -98,11 +98,11 @@ export class Shares {
   }
 
   /** Waits for quota, and returns the remaining deadline. */
-  private turnOf(step: LargeStep, { waiting }: Share, begin: () => void): Promise<number> {
+  private waitFor(step: LargeStep, { waiting }: Share, begin: () => void): Promise<number> {
     const { clock } = this.host
-    const { deadlineMs = this.limits.turnMs } = step
+    const { deadlineMs = this.limits.queueMs } = step
     const deadlineAt = clock.now() + deadlineMs
-    return waitForTurn(clock, waiting, { signal: step.signal(), deadlineAt, begin, tooLate: () => tooLate(step) })
+    return waitInQueue(clock, waiting, { signal: step.signal(), deadlineAt, begin, tooLate: () => tooLate(step) })
   }
 }
 

@@ -21,11 +21,11 @@ export interface WaitingWrite {
 }
 
 /**
- * Returns the clock time at which a write queued behind `ahead` would run. Writes that expire before their turn cost
+ * Returns the clock time at which a write queued behind `ahead` would run. Writes that expire before they start cost
  * nothing.
  * @param ahead oldest first
  */
-export function turnAt(ahead: readonly WaitingWrite[], limits: WriteLimits, now: number): number {
+export function startAt(ahead: readonly WaitingWrite[], limits: WriteLimits, now: number): number {
   let [byRate, byBytes] = [now, now]
   const [writeMs, byteMs] = [msOfOne(limits.rate), msOfOne(limits.bandwidth)]
   for (const write of ahead) {
@@ -37,7 +37,7 @@ export function turnAt(ahead: readonly WaitingWrite[], limits: WriteLimits, now:
   return Math.max(byRate, byBytes)
 }
 
-export const isTooLate = (turn: number, { deadlineAt }: WaitingWrite): boolean => turn > deadlineAt + BUCKET_MS
+export const isTooLate = (beginsAt: number, { deadlineAt }: WaitingWrite): boolean => beginsAt > deadlineAt + BUCKET_MS
 
 const msOfOne = (perSecond: number | null): number => (perSecond === null ? 0 : 1_000 / perSecond)
 

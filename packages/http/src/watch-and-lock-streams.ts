@@ -236,7 +236,7 @@ export async function writeLocks(
     return request.writeText(pages.hasMore ? text : text + endOfLine())
   }
   do {
-    if (!(await request.inTurn('page', { deadlineMs }, () => pages.next().then(write)))) await request.drained()
+    if (!(await request.queued('page', { deadlineMs }, () => pages.next().then(write)))) await request.drained()
   } while (pages.hasMore && !request.isHead)
   request.endText()
 }
@@ -278,7 +278,7 @@ async function writeState(
   }
   try {
     for (;;) {
-      const written = await request.inTurn('page', undefined, () => page().then(write))
+      const written = await request.queued('page', undefined, () => page().then(write))
       if (written === null) return undefined
       after = written.next ?? after
       if (!written.hasRoom) await request.drained()

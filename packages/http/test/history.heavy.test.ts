@@ -38,7 +38,7 @@ test('a reader that stalls keeps its place among the few that are served, until 
   expect(await island.ask('/v1/history?key=other')).toMatchObject(refused(503, 'OVERLOADED'))
   await stalled.body?.cancel()
   await island.metricBecomes('paxon_watches', 0)
-  // The reading may end a turn of the event loop after its watch.
+  // The reading may end an iteration of the event loop after its watch.
   await eventually('a free place', async () => (await island.ask('/v1/history?key=other')).status === 200)
 })
 

@@ -51,7 +51,7 @@ test('a write that arrives between two refusals does not overtake those that wai
   expect([values, Math.max(...values)]).toEqual([values.toSorted((a, b) => a - b), 151])
 })
 
-test('the oldest write leaves its turn to a new one, so that few pass while their callers leave', async () => {
+test('the oldest write leaves its place to a new one, so that few pass while their callers leave', async () => {
   const { count, stored } = await limitedTo({ rate: 10 })
   let heard = 0
   for (let i = 0; i < 300; i++) {
@@ -67,7 +67,7 @@ test('the oldest write leaves its turn to a new one, so that few pass while thei
   expect((await stored()) - heard).toBeLessThan(15)
 })
 
-test('no new write gets the turn of an older one whose caller still waits', async () => {
+test('no new write gets the place of an older one whose caller still waits', async () => {
   const { count } = await limitedTo({ rate: 2 })
   const burst = many(4, () => count())
   await island.pass(300)
@@ -79,7 +79,7 @@ test('no new write gets the turn of an older one whose caller still waits', asyn
   expect((await repliesTo(burst)).map(({ status }) => status)).toEqual(many(14, () => 200))
 })
 
-test('a write that gets no turn is refused within its deadline, and is told how long the limit is used up', async () => {
+test('a write that cannot start is refused within its deadline, and is told how long the limit is used up', async () => {
   const { post, count, stored } = await limitedTo({ bandwidth: 1_000 })
   await repliesTo([post('put', { key: 'visits/large', value: 'x'.repeat(60_500) })])
   count({ deadlineMs: 20_000 })

@@ -80,7 +80,7 @@ async function allBut(count: number, requests: Promise<Answer>[]): Promise<Answe
   return [...answers]
 }
 
-/** Waits until the door holds these requests up, which were sent in this turn. */
+/** Waits until the door holds these requests up, which were sent in this iteration. */
 async function waiting(requests: Promise<Answer>[]): Promise<Promise<Answer>[]> {
   const enter = jest.spyOn(LimitedWrites.prototype, 'enter').mockClear()
   await eventually('writes that wait', () => enter.mock.calls.length >= requests.length, 3_000)
@@ -92,7 +92,7 @@ async function expectToPass(name: string, requests: Promise<Answer>[]): Promise<
   expect((await Promise.all(requests)).flatMap(({ json }) => json.error ?? [])).toEqual([])
 }
 
-describe('a write that cannot get its turn before its deadline', () => {
+describe('a write that cannot start before its deadline', () => {
   test('is refused at once, unlike a patient one, a lock, a lease and a release', async () => {
     await start()
     const reports = await inDebt()

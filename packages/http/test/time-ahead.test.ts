@@ -1,4 +1,4 @@
-import { turnAt } from '../src/time-ahead.ts'
+import { startAt } from '../src/time-ahead.ts'
 
 const writes = (length: number, deadlineAt: number, chargedBytes = 100) =>
   Array.from({ length }, () => ({ deadlineAt, chargedBytes }))
@@ -11,6 +11,6 @@ test.each([
   ['hasty writes behind patient ones', [...writes(200, 10_000), ...writes(900, 1_000)], 50, null, 4_000],
   ['a write that leaves a debt', writes(1, 2_000_000, 1_000_000), null, 1_000, 1_000_000],
   ['large writes that may expire', writes(2, 10_000, 1_000_000), null, 1_000, 11_100],
-])('the turn behind a line with %s', (_, ahead, rate, bandwidth, ms) => {
-  expect(turnAt(ahead, { rate, bandwidth }, 0)).toBe(ms)
+])('the start behind a queue with %s', (_, ahead, rate, bandwidth, ms) => {
+  expect(startAt(ahead, { rate, bandwidth }, 0)).toBe(ms)
 })

@@ -62,7 +62,7 @@ test('a stream that ends during the rebuild leaves a cursor that gets the state 
   expect((await other.next()).value).toMatchObject({ kind: 'state', entries: [{ value: '11' }] })
 })
 
-test('a quiet stream gets no wrong event from the turn in which its priest finds the fault', async () => {
+test('a quiet stream gets no wrong event from the iteration in which its priest finds the fault', async () => {
   const options = { priests: 3, limits: { outOfTouchMs: 1_000 }, priest: { snapshotIntervals: { decrees: 10 } } }
   island = await HttpIsland.start(options)
   const [priest, writer] = [island.priest as unknown as Inside, island.citizen(island.priests[1])]
@@ -78,7 +78,7 @@ test('a quiet stream gets no wrong event from the turn in which its priest finds
   await island.inStep()
   priest.parts.ledger.read = () => {}
   priest.law.entries.get('epoch').value = '50'
-  // As when a lagging priest applies a wrong decree, and in the same turn one whose digest it compares.
+  // As when a lagging priest applies a wrong decree, and in the same iteration one whose digest it compares.
   const applied = store.applied.bind(store)
   store.applied = (decree) => {
     applied(decree)

@@ -75,7 +75,7 @@ export function ledgerConformance(kind: LedgerKind): void {
       ])
     })
 
-    test('says since when a sync is under way, calls nobody in the same turn, and begins nothing without records', async () => {
+    test('says since when a sync is under way, calls nobody in the same iteration, and begins nothing without records', async () => {
       let isSynced = false
       ledger.onSynced = () => {
         isSynced = true

@@ -71,23 +71,23 @@ function afterReading(time: Time, call: () => void): () => void {
  * How many timers `limitExchange` splits a timeout into. Each spans at least one event loop iteration, and a TLS dial
  * needs four: DNS lookup, TCP, TLS and the HTTP response.
  */
-const TURNS_MIN = 5
+const TIMER_PARTS = 5
 
 /**
  * Sets a timeout for a multi-step exchange, such as a handshake. If this process is busy with long synchronous tasks,
  * the exchange advances only one step between two tasks, and a single timer would expire through no fault of the other
- * side. The timeout is therefore split into {@link TURNS_MIN} consecutive timers. A task, however long, uses up only
+ * side. The timeout is therefore split into {@link TIMER_PARTS} consecutive timers. A task, however long, uses up only
  * one of them.
  *
  * @returns a function that cancels the timeout
  */
 export function limitExchange(clock: Clock, ms: number, late: () => void): () => void {
-  let partsLeft = TURNS_MIN
+  let partsLeft = TIMER_PARTS
   let cancel = () => {}
   function next(): void {
     if (partsLeft === 0) return late()
     partsLeft -= 1
-    cancel = clock.after(ms / TURNS_MIN, next)
+    cancel = clock.after(ms / TIMER_PARTS, next)
   }
   next()
   return () => cancel()

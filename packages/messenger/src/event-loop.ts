@@ -11,7 +11,7 @@ const SLICE_MS = 50
  * How many event loop iterations `pause` waits, so that due timers can run. Such a timer fires within two iterations,
  * and `systemClock` defers its callback by one more.
  */
-const TURNS = 3
+const ITERATIONS = 3
 
 /**
  * Returns the real time in ms, even under a test's fake timers. If `performance` was faked before this file loaded, it
@@ -24,13 +24,13 @@ let pausing: Promise<void> | undefined
 
 export const eventLoop: EventLoop = {
   pause() {
-    if (now() - turnedAt >= SLICE_MS) pausing ??= takeTurns()
+    if (now() - turnedAt >= SLICE_MS) pausing ??= runIterations()
     return pausing
   },
 }
 
-async function takeTurns(): Promise<void> {
-  for (let turn = 0; turn < TURNS; turn++) await new Promise<void>(inNextTurn)
+async function runIterations(): Promise<void> {
+  for (let iteration = 0; iteration < ITERATIONS; iteration++) await new Promise<void>(inNextIteration)
   pausing = undefined
   turnedAt = now()
 }
@@ -39,7 +39,7 @@ async function takeTurns(): Promise<void> {
  * Runs `call` in the next event loop iteration. `setTimeout` is the last resort: hidden pages get one per second at
  * most.
  */
-function inNextTurn(call: () => void): void {
+function inNextIteration(call: () => void): void {
   if (atLoad?.setImmediate) return void atLoad.setImmediate(call)
   if (typeof MessageChannel !== 'function') return atLoad === null ? call() : void atLoad.setTimeout(call)
   const { port1, port2 } = new MessageChannel()

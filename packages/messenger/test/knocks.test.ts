@@ -82,7 +82,7 @@ class FakeBrowser implements Page {
 
   async pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= STEP_MS) {
-      for (let turn = 0; turn < 16; turn++) await null
+      for (let iteration = 0; iteration < 16; iteration++) await null
       this.clock.advance(STEP_MS)
     }
   }

@@ -8,7 +8,7 @@ import { status } from '../src/commands/status.ts'
 import { up } from '../src/commands/up.ts'
 import { runCommand } from '../src/run-command.ts'
 
-import { tryGodsInTurn } from '../src/settings/god.ts'
+import { tryEachGod } from '../src/settings/god.ts'
 import { asCitizen } from '../src/settings/priests.ts'
 
 /** What the first inquiries come to, before they are answered. */
@@ -215,7 +215,7 @@ describe('a citizen that reaches no priest', () => {
 
 test('each of several gods has its share of the time to be reached in, and the last one all that is left', async () => {
   const times: number[] = []
-  const unreached = tryGodsInTurn(['a', 'b', 'c'], 9_000, (_, { reachMs }) => {
+  const unreached = tryEachGod(['a', 'b', 'c'], 9_000, (_, { reachMs }) => {
     times.push(Math.round(reachMs / 100) * 100)
     return Promise.reject(new ParliamentError('UNREACHABLE', 'as told'))
   })

@@ -20,7 +20,7 @@
  * Read loop.ts first, then member.ts and priest.ts, then follow a write from requests/request-table.ts.
  *
  * See also:
- * - docs/internals/ARCHITECTURE.md: data flow, turns of the loop, backpressure and digests.
+ * - docs/internals/ARCHITECTURE.md: data flow, iterations of the loop, backpressure and digests.
  * - docs/internals/PROTOCOL.md: elections, reads, roll changes and snapshots.
  * - docs/internals/LAWS.md: changing a user-defined law safely.
  * - docs/internals/STORE.md and docs/internals/WATCHES.md: the built-in key-value store.

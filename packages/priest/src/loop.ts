@@ -50,12 +50,12 @@ export interface LoopListener {
   onApplied(number: number, outcome: DecreeOutcome, decree: Decree): void
   onNotice(notice: Notice): void
   /**
-   * Called near the end of a turn (one iteration of the priest's loop). Petitions given to the core now are still sent
-   * in this turn.
+   * Called near the end of an iteration of the priest's loop. Petitions given to the core now are still sent
+   * in this iteration.
    */
-  onTurnEnds(): void
-  /** Called after a turn, once its messages and records have been given to the messenger and the ledger. */
-  onTurnEnded(): void
+  onIterationEnds(): void
+  /** Called after an iteration, once its messages and records have been given to the messenger and the ledger. */
+  onIterationEnded(): void
   /**
    * The ledger cannot read a requested page of decrees. The requester, a peer or this priest, will ask another priest.
    */
@@ -80,7 +80,7 @@ export interface LoopOptions {
   }
   readonly clock: Clock
   readonly chance: () => number
-  readonly endOfTurn: (call: () => void) => void
+  readonly endOfIteration: (call: () => void) => void
   readonly listener: LoopListener
   /** Sees the effects of each step before they are carried out, with the event and the time of the step. */
   readonly onEffects?: (effects: Effects, event: Event, now: number) => void
@@ -119,9 +119,9 @@ const PAGE_DECREES = 16_384
 
 /**
  * The event loop of a priest, which connects the core, the ledger, the messenger and the law. Everything that happens
- * is posted as an event and handled in turns:
+ * is posted as an event and handled in iterations:
  * 1. Each event is one step of the core, whose effects are executed.
- * 2. Messages that depend on no unwritten record are sent, and the turn's records are written to the ledger as one
+ * 2. Messages that depend on no unwritten record are sent, and the iteration's records are written to the ledger as one
  *    batch.
  * 3. The law applies the decrees that have passed, and their citizens are answered.
  * 4. The request table gives the core new petitions, whose effects are sent and written as well.
@@ -182,17 +182,17 @@ export class PriestLoop {
     this.sleep()
   }
 
-  /** Adds an event to this turn. */
+  /** Adds an event to this iteration. */
   post(event: Event): void {
     this.events.push(event)
     this.schedule()
   }
 
-  /** Schedules a turn, even if no event was posted. */
+  /** Schedules an iteration, even if no event was posted. */
   schedule(): void {
     if (this.isScheduled || this.isStopped) return
     this.isScheduled = true
-    this.options.endOfTurn(() => this.stopOnError(() => this.turn()))
+    this.options.endOfIteration(() => this.stopOnError(() => this.iteration()))
   }
 
   /** Writes records that do not come from the core. @returns the position of the last one */
@@ -241,13 +241,13 @@ export class PriestLoop {
     return this.applyQueue.decrees
   }
 
-  /** Stops all turns, ticks and messages. */
+  /** Stops all iterations, ticks and messages. */
   stop(): void {
     this.isStopped = true
     this.cancelTick()
   }
 
-  /** Runs one step of the core immediately, as part of the current turn. */
+  /** Runs one step of the core immediately, as part of the current iteration. */
   step(event: Event): void {
     if (this.isStopped) return
     const { core, clock, me, messagebook, onEffects } = this.options
@@ -275,11 +275,11 @@ export class PriestLoop {
     }
   }
 
-  private turn(): void {
+  private iteration(): void {
     const { clock, core, listener, messagebook } = this.options
     // If the process was paused, the core has to learn of that before it acts on what has arrived meanwhile.
     if (clock.now() - this.lastTickAt >= AWAKE_TICK_MS) this.tick()
-    // This list grows during the loop: messages of the priest to itself are handled in the same turn.
+    // This list grows during the loop: messages of the priest to itself are handled in the same iteration.
     for (let i = 0; i < this.events.length; i++) {
       const event = this.events[i]
       if (event !== undefined) this.step(event)
@@ -288,14 +288,14 @@ export class PriestLoop {
     // Start writing and sending new decrees before the law applies earlier ones.
     const lawWaits = !this.applyQueue.isEmpty && this.flush() && !core.presides && !this.isLawBehind
     if (!lawWaits) this.applySlice()
-    listener.onTurnEnds()
+    listener.onIterationEnds()
     if (!lawWaits) this.applyPassed()
-    // Clear the flag only now. Calls of `schedule` made during the work above need no further turn of the loop.
+    // Clear the flag only now. Calls of `schedule` made during the work above need no further iteration of the loop.
     this.isScheduled = false
     if (this.events.length > 0 || this.isLawBehind) this.schedule()
     this.flush()
-    listener.onTurnEnded()
-    messagebook?.endTurn()
+    listener.onIterationEnded()
+    messagebook?.endIteration()
     this.sleep()
   }
 
@@ -342,8 +342,8 @@ export class PriestLoop {
   }
 
   /**
-   * Applies decrees that have passed. Does nothing if the law has already used up its time slice for this turn of the
-   * loop.
+   * Applies decrees that have passed. Does nothing if the law has already used up its time slice for this iteration of
+   * the loop.
    */
   private applyPassed(): void {
     if (!this.isLawBehind) this.applySlice()

@@ -38,7 +38,7 @@ const FOUNDING: Founding = {
 export const BALLOT = { round: 1, by: BETA }
 
 /**
- * The loop of alpha with a simulated disk and a messenger in memory. Turns, timers and syncs happen when the test
+ * The loop of alpha with a simulated disk and a messenger in memory. Iterations, timers and syncs happen when the test
  * calls for them.
  */
 export class Bench {
@@ -51,12 +51,12 @@ export class Bench {
   bufferedBytes = 0
   oldestSentAt: number | null = null
   timers: { readonly due: number; readonly call: () => void }[] = []
-  turns: (() => void)[] = []
+  iterations: (() => void)[] = []
   syncs: (() => void)[] = []
   /** How long the law takes for a decree, ms. */
   rulingMs = 0
   onTick: () => void = () => {}
-  onTurnEnds: () => void = () => {}
+  onIterationEnds: () => void = () => {}
   readonly core: LegislatorCore
   readonly loop: PriestLoop
   readonly ledger: Ledger
@@ -108,8 +108,8 @@ export class Bench {
         this.nowMs += this.rulingMs
       },
       onNotice: () => {},
-      onTurnEnds: () => this.onTurnEnds(),
-      onTurnEnded: () => this.trace.push('turn ended'),
+      onIterationEnds: () => this.onIterationEnds(),
+      onIterationEnded: () => this.trace.push('iteration ended'),
       onUnreadable: ({ message }) => this.trace.push(`unreadable: ${message}`),
       onPageWanted: () => undefined,
       onTick: () => this.onTick(),
@@ -131,7 +131,7 @@ export class Bench {
       law: Object.assign(new LawExecutor(new KeyValueLaw()), { roll: null }),
       clock,
       chance: () => 0.5,
-      endOfTurn: (call) => this.turns.push(call),
+      endOfIteration: (call) => this.iterations.push(call),
       listener,
       messagebook: this.messagebook,
       onBroken: (error) => this.broken.push(error),
@@ -139,7 +139,7 @@ export class Bench {
     this.ledger.onSynced = (position, batch) => this.loop.onSynced(position, batch)
     for (const peer of [BETA, GAMMA])
       this.loop.post({ type: 'PeerMet', peer, remembers: 0, remembersBefore: 0, remembersLater: false })
-    this.turn()
+    this.iteration()
     this.trace.length = 0
   }
 
@@ -177,22 +177,22 @@ export class Bench {
   preside(): void {
     this.hear({ type: 'Beat', ballot: BALLOT, beat: 1, majority: true, upTo: 0, batch: 0 })
     this.hear({ type: 'Handover', ballot: BALLOT, heldTo: 0 })
-    for (let turns = 0; turns < 4; turns++) {
-      this.turn()
+    for (let iterations = 0; iterations < 4; iterations++) {
+      this.iteration()
       this.sync()
     }
     const ballot = this.core.lastTried
     if (ballot === null) throw new Error('alpha does not stand')
     this.hear({ type: 'LastVote', ballot, after: 0, passedTo: 0, from: 1, to: null, votes: [], passed: [] })
-    this.turn()
+    this.iteration()
     this.sync()
-    this.turn()
+    this.iteration()
     this.hear({ type: 'Voted', ballot, from: 1, to: 1 })
-    this.turn()
+    this.iteration()
     this.sync()
-    this.turn()
+    this.iteration()
     this.sleep()
-    this.turn()
+    this.iteration()
   }
 
   /** Time passes until the next timer, which an idle loop sets further ahead than a tick. */
@@ -205,8 +205,8 @@ export class Bench {
     this.loop.post({ type: 'Received', from: BETA, message })
   }
 
-  turn(): void {
-    for (const call of this.turns.splice(0)) call()
+  iteration(): void {
+    for (const call of this.iterations.splice(0)) call()
   }
 
   /** The sync under way ends. */

@@ -25,7 +25,7 @@ test('the question for a confirmation and its answer keep the bytes of feature l
   })
   confirmations.ask(1)
   confirmations.received(beta, forward.mock.calls[0][1])
-  confirmations.turnEnds()
+  confirmations.iterationEnds()
   const digest = '020000000000000001ddddddddddddddddeeeeeeeeeeeeeeee'
   expect(forward.mock.calls.map(([, part]) => Buffer.from(part).toString('hex'))).toEqual([
     `0500${digest}`,

@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, TURN_MS, UNREAD_BYTES_MAX } from '../src/scheduler.ts'
+import { FairQueue, ITERATION_BYTES, ITERATION_MS, ROUND_BYTES, Scheduler, UNREAD_BYTES_MAX } from '../src/scheduler.ts'
 
 interface Job {
   readonly client: { name: string; unreadBytes: number }
@@ -10,8 +10,8 @@ interface Job {
 /** Two kinds of work, `read` and `watch`, and two clients, `a` and `b`. */
 function setUp() {
   const clock = new ManualClock()
-  const counts = { turns: 0, refills: 0 }
-  const scheduler = new Scheduler(clock, () => counts.turns++)
+  const counts = { iterations: 0, refills: 0 }
+  const scheduler = new Scheduler(clock, () => counts.iterations++)
   const served: string[] = []
   const adderOf = (kind: string) => {
     const queue = new FairQueue<Job>(({ client }) => client)
@@ -30,17 +30,17 @@ function setUp() {
   return { clock, scheduler, counts, served, read: adderOf('read'), watch: adderOf('watch'), ...clients }
 }
 
-test('all kinds of work share the budget of a turn', () => {
+test('all kinds of work share the budget of an iteration', () => {
   const { scheduler, served, read, watch, a, b } = setUp()
-  read(a, 100, TURN_BYTES / 4)
-  watch(b, 100, TURN_BYTES / 4)
+  read(a, 100, ITERATION_BYTES / 4)
+  watch(b, 100, ITERATION_BYTES / 4)
   scheduler.serve()
   expect(served).toHaveLength(5)
 })
 
 test('the budget grows with the time that other things take, up to four times', () => {
   const { clock, scheduler, served, watch, a } = setUp()
-  watch(a, 100, TURN_BYTES / 4)
+  watch(a, 100, ITERATION_BYTES / 4)
   const counts = [0, 1, 8, 1_000, 0].map((ms) => {
     clock.advance(ms)
     scheduler.serve()
@@ -70,7 +70,7 @@ test('a debt keeps reads from being admitted, and is forgotten when nobody waits
 describe('after a piece of work that has taken longer than the budget', () => {
   function busy() {
     const all = setUp()
-    all.read(all.a, 10, 1, 5 * TURN_MS)
+    all.read(all.a, 10, 1, 5 * ITERATION_MS)
     all.scheduler.serve()
     return all
   }
@@ -85,14 +85,14 @@ describe('after a piece of work that has taken longer than the budget', () => {
 
   test('it waits for one budget at most, however many reads follow', () => {
     const { clock, scheduler, counts, b } = busy()
-    const turns = [0, TURN_MS / 2, TURN_MS / 2].map((ms) => {
-      counts.turns = 0
+    const iterations = [0, ITERATION_MS / 2, ITERATION_MS / 2].map((ms) => {
+      counts.iterations = 0
       clock.advance(ms)
       scheduler.expects(b)
-      return { isWoken: counts.turns > 0, serves: scheduler.serve() }
+      return { isWoken: counts.iterations > 0, serves: scheduler.serve() }
     })
-    expect(turns.map(({ serves }) => serves)).toEqual([false, false, true])
-    expect(turns.at(-1)?.isWoken).toBe(true)
+    expect(iterations.map(({ serves }) => serves)).toEqual([false, false, true])
+    expect(iterations.at(-1)?.isWoken).toBe(true)
   })
 
   test('it does not wait for the reads of a client that waits itself', () => {
@@ -107,13 +107,13 @@ test('a blocked client is looked at ever more rarely, and its reads and watches 
   a.unreadBytes = UNREAD_BYTES_MAX + 1
   read(a, 2, 1)
   watch(a, 1, 1)
-  counts.turns = 0
+  counts.iterations = 0
   for (let ms = 0; ms < 1_000; ms++) {
     scheduler.serve()
     clock.advance(1)
   }
   expect([served, counts.refills, clock.pending]).toEqual([[], 0, 1])
-  expect(counts.turns).toBeLessThan(30)
+  expect(counts.iterations).toBeLessThan(30)
   a.unreadBytes = 0
   scheduler.serve()
   expect(counts.refills).toBeGreaterThan(0)

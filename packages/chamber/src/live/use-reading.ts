@@ -66,10 +66,11 @@ export class UseReading {
   refresh(withClients: boolean): void {
     const { follower, clients, accounts } = this
     if (!areAllAsked(follower.priests)) return
-    const turn = (ms: number) => Math.floor(systemClock.now() / ms)
-    if (withClients) void clients.refresh(`${turn(CLIENTS_MS + MS_PER_CLIENT * (clients.answer?.clients.length ?? 0))}`)
+    const period = (ms: number) => Math.floor(systemClock.now() / ms)
+    if (withClients)
+      void clients.refresh(`${period(CLIENTS_MS + MS_PER_CLIENT * (clients.answer?.clients.length ?? 0))}`)
     if (!isBlind(follower.priests) && whyNoLimit(null, circumstancesOf(follower)) === null)
-      void accounts.refresh(`${this.openings} ${turn(CLIENTS_MS)}`)
+      void accounts.refresh(`${this.openings} ${period(CLIENTS_MS)}`)
   }
 
   private rated(list: ClientList): RatedList {

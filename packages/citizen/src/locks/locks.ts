@@ -56,17 +56,17 @@ export class LockTaker {
 
   /**
    * Acquires a lock. Resolves to null after `waitMs`.
-   * @param turn keeps requests in call order: this one is sent after the earlier ones are answered, and holds back the
-   * later ones until its own answer. With a `turn`, an aborted `take` rejects only once the request has left the lock's
-   * queue.
+   * @param ticket keeps requests in call order: this one is sent after the earlier ones are answered, and holds back
+   * the later ones until its own answer. With a `ticket`, an aborted `take` rejects only once the request has left the
+   * lock's queue.
    */
-  async take(wish: Wish, turn?: CallTicket): Promise<OwnLock | null> {
+  async take(wish: Wish, ticket?: CallTicket): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
     // Loop, because losing the lease also loses our place in the lock's queue. Even `waitMs: 0` gets a second attempt:
     // the first may have reused a lease that had already expired.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
-      const outcome = await this.#try(wish, giveUpAt, turn)
+      const outcome = await this.#try(wish, giveUpAt, ticket)
       if (typeof outcome !== 'string') return outcome
       if (outcome === 'taken away') continue
       const now = this.#clock.now()
@@ -107,7 +107,7 @@ export class LockTaker {
   }
 
   /** Asks for the lock once, and waits until it is granted. */
-  async #try(wish: Wish, giveUpAt: number, turn: CallTicket | undefined): Promise<OwnLock | null | Loss> {
+  async #try(wish: Wish, giveUpAt: number, ticket: CallTicket | undefined): Promise<OwnLock | null | Loss> {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
@@ -118,7 +118,7 @@ export class LockTaker {
     this.#leases.use(lease)
     let waits: boolean
     try {
-      if (turn !== undefined) await abortable(turn.begun, signal)
+      if (ticket !== undefined) await abortable(ticket.begun, signal)
       // The lease may have been lost while we were waiting. If that happened before `place` was registered with it,
       // `place` was not notified, so check here.
       if (lease.signal.aborted) {
@@ -126,9 +126,9 @@ export class LockTaker {
         return 'lease lost'
       }
       waits = this.#clock.now() < giveUpAt
-      // A request with a `turn` must pass before later ones, so send it without the abort signal. An abort would let
+      // A request with a `ticket` must pass before later ones, so send it without the abort signal. An abort would let
       // the later requests start while this one could still pass.
-      await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
+      await this.#ask(ticket === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
       if (outcome === 'unknown') this.#freeLater(shared, lease, name)
@@ -137,7 +137,7 @@ export class LockTaker {
       this.#leases.ended(lease)
       return 'lease lost'
     }
-    turn?.end()
+    ticket?.end()
     if (place.token === null && waits) wish.lasting?.onQueued()
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
     // Check that the lease is still alive. This process may have been paused for longer than the TTL since the grant.
@@ -160,7 +160,7 @@ export class LockTaker {
     // if it was granted meanwhile.
     const released = release()
     this.#track(name, released)
-    if (signal?.aborted && turn !== undefined) await released
+    if (signal?.aborted && ticket !== undefined) await released
     if (signal?.aborted) throw abortedError(signal, 'none')
     if (place.isTaken) return 'taken away'
     if (place.isLost) return token === null ? 'lease lost behind others' : 'lease lost'

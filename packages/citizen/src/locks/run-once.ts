@@ -89,18 +89,18 @@ export async function runOnce<T>(
   const place = onceQueues.enter(name)
   let parting: Parting = 'still to do'
   try {
-    const turn = await lockOrNote(parts, wish, place).catch((error: ParliamentError) => {
+    const outcome = await lockOrNote(parts, wish, place).catch((error: ParliamentError) => {
       if (error.code !== 'ABORTED') parting = 'unreachable'
       throw error
     })
-    if (turn === null) throw lockedError(name, wish.waitMs)
-    if (typeof turn === 'string') {
+    if (outcome === null) throw lockedError(name, wish.waitMs)
+    if (typeof outcome === 'string') {
       parting = 'noted'
-      return resultIn(name, turn)
+      return resultIn(name, outcome)
     }
     // If the lock is lost, let the next queued call start at once, since this call's work may never finish.
-    whenAborted(turn.signal, () => place.leave('still to do'))
-    const ranOnce = await runUnder(parts, wish, turn, work, rememberMs)
+    whenAborted(outcome.signal, () => place.leave('still to do'))
+    const ranOnce = await runUnder(parts, wish, outcome, work, rememberMs)
     parting = 'noted'
     return ranOnce
   } finally {

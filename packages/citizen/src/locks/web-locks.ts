@@ -105,7 +105,7 @@ export class WebLockManager implements WebLocks {
     const locks = this.#options.list(what)
     const held: WebLockInfo[] = []
     const pending: WebLockInfo[] = []
-    await this.#inTurn(async ({ begun }) => {
+    await this.#inOrder(async ({ begun }) => {
       await begun
       for await (const { name, holders, waiting } of locks) {
         const infoOf = ({ mode, value }: LockWaiter) => ({ name: givenName(name), mode, clientId: value })
@@ -122,13 +122,13 @@ export class WebLockManager implements WebLocks {
    */
   async #run(request: Request, rejectNow: (why: unknown) => void): Promise<unknown> {
     const { name, mode, signal, callback } = request
-    const taking = this.#inTurn((turn) => this.#take(request, turn))
+    const taking = this.#inOrder((ticket) => this.#take(request, ticket))
     const stopWaiting =
       signal &&
       onAbort(signal, () => {
         rejectNow(signal.reason)
         // Make later calls wait until the aborted request has left the lock's queue.
-        this.#inTurn(() => taking).catch(() => {})
+        this.#inOrder(() => taking).catch(() => {})
       })
     const held = await taking.finally(stopWaiting)
     if (held === null) return await callback(null)
@@ -146,7 +146,10 @@ export class WebLockManager implements WebLocks {
     }
   }
 
-  async #take({ name, mode, ifAvailable, steal, signal, ttlMs }: Request, turn: CallTicket): Promise<HeldLock | null> {
+  async #take(
+    { name, mode, ifAvailable, steal, signal, ttlMs }: Request,
+    ticket: CallTicket,
+  ): Promise<HeldLock | null> {
     const { locks, clientId: value } = this.#options
     const wish = wishFrom(this.#options.times, await storedName(name), {
       mode,
@@ -155,7 +158,7 @@ export class WebLockManager implements WebLocks {
       value,
       waitMs: ifAvailable ? 0 : undefined,
     })
-    return await locks.take(steal ? { ...wish, op: 'steal' } : wish, turn)
+    return await locks.take(steal ? { ...wish, op: 'steal' } : wish, ticket)
   }
 
   /**
@@ -163,21 +166,21 @@ export class WebLockManager implements WebLocks {
    * overtake a request made while the lock was held. The standard requires that request to find the lock taken.
    */
   #release(held: HeldLock): Promise<boolean> {
-    return this.#inTurn(async ({ begun }) => {
+    return this.#inOrder(async ({ begun }) => {
       await begun.catch(() => {})
       return await held.release()
     })
   }
 
-  async #inTurn<T>(call: (turn: CallTicket) => Promise<T>): Promise<T> {
-    const turn = this.#order.enter(this.#options.deadlineMs)
+  async #inOrder<T>(call: (ticket: CallTicket) => Promise<T>): Promise<T> {
+    const ticket = this.#order.enter(this.#options.deadlineMs)
     try {
-      return await call(turn)
+      return await call(ticket)
     } catch (error) {
-      turn.end(error)
+      ticket.end(error)
       throw error
     } finally {
-      turn.end()
+      ticket.end()
     }
   }
 }

@@ -82,7 +82,7 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
     await replyTo(billing, petition(session, 1, putBody('billing/a', '1')))
     const claimed = { ...{ owner: 'billing' }, type: 'session', left } as const
     const own = await shop.reply(shop.ask(claimed))
-    // They are sent in the same turn, so a priest that forwards them has to keep the two names apart.
+    // They are sent in the same iteration, so a priest that forwards them has to keep the two names apart.
     const ids = [1, 2].map((seq) => shop.ask(petition(session, seq, putBody('shop/a', '1'))))
     expect(await replyTo(billing, petition(session, 2, putBody('billing/a', '2')))).toMatch(/version/)
     for (const id of ids) expect(gist(await shop.reply(id))).toBe('SESSION_ENDED')
@@ -146,7 +146,7 @@ describe('with three priests', () => {
     expect(await replyTo(island.rawAs('billing'), part)).toBe('FORBIDDEN')
   })
 
-  test('a status has no digests for an entry, also in a turn in which the shared secret asks', async () => {
+  test('a status has no digests for an entry, also in an iteration in which the shared secret asks', async () => {
     const statuses = await settled(island, Promise.all(['billing', 'shared'].map((name) => island.as(name).status())))
     expect(statuses.map(({ law, entry }) => [law?.state, entry])).toEqual([
       [undefined, 'billing'],

@@ -77,7 +77,7 @@ test('a mirror gets ready although the clock moves between any two readings', as
   await expect(citizen.mirror({ key: 'a' }).ready.finally(() => citizen.close())).resolves.toBeUndefined()
 })
 
-test('a busy watch starves no timer if its events arrive one by one in a single turn, as records of TLS do', async () => {
+test('a busy watch starves no timer if its events arrive one by one in a single iteration, as records of TLS do', async () => {
   alpha.script = serving
   alpha.parliament.pass()
   const real = new WebSocketNetwork()

@@ -312,7 +312,7 @@ test('a lock that could not be given back is free after the outage, if another o
   const held = await world.until(ada.acquire('l', options))
   const honest = alpha.script
   alpha.script = () => null
-  // Both calls fail in the same turn, and the other lock gets the same lease.
+  // Both calls fail in the same iteration, and the other lock gets the same lease.
   const other = ada.get('k', { deadlineMs: 500 }).catch(() => ada.acquire('other', { ...options, deadlineMs: 60_000 }))
   await world.until(held.release())
   alpha.script = honest

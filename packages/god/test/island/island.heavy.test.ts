@@ -260,7 +260,7 @@ describe('a priest that stops for good', () => {
   test('does not end an island that has a parliament', async () => {
     const outcome = jest.fn()
     await raiseWithout(['beta'], outcome)
-    // What follows from the end of a process is decided in the same turn of the event loop.
+    // What follows from the end of a process is decided in the same iteration of the event loop.
     await new Promise((resolve) => setImmediate(resolve))
     expect(outcome).not.toHaveBeenCalled()
     expect(pids().filter(isProcessRunning)).toHaveLength(2)

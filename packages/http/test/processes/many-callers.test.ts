@@ -91,9 +91,9 @@ test('an answer that waits behind an unread one counts too', async () => {
   }
 })
 
-describe('no turn comes near the election time', () => {
-  /** The processor time of the longest turn of the event loop, as a part of the time of all. */
-  async function longestTurn(work: Promise<unknown>): Promise<number> {
+describe('no iteration comes near the election time', () => {
+  /** The processor time of the longest iteration of the event loop, as a part of the time of all. */
+  async function longestIteration(work: Promise<unknown>): Promise<number> {
     const used = () => process.cpuUsage().user
     const first = used()
     let [last, longest] = [first, 0]
@@ -117,7 +117,7 @@ describe('no turn comes near the election time', () => {
     island = await HttpIsland.start()
     const citizen = island.citizen()
     await citizen.putAll(Array.from({ length: 10_000 }, (_, n) => [`${n}`, ''] as const))
-    expect(await longestTurn(all(16, () => reads('GET /v1/watch?prefix=', '"more"')))).toBeLessThan(0.3)
+    expect(await longestIteration(all(16, () => reads('GET /v1/watch?prefix=', '"more"')))).toBeLessThan(0.3)
   })
 
   test('when many watchers go on after a decree', async () => {
@@ -128,6 +128,6 @@ describe('no turn comes near the election time', () => {
     await all(1_000, (n) => citizen.put(`k${n}`, ''))
     await citizen.put('k', 'the end')
     const watchers = all(25, () => reads(`GET /v1/watch?prefix=k&after=${decree}`, 'the end'))
-    expect(await longestTurn(watchers)).toBeLessThan(0.3)
+    expect(await longestIteration(watchers)).toBeLessThan(0.3)
   })
 })

@@ -412,7 +412,7 @@ export class LawExecutor {
     for (const digest of [this.outcomeDigest, this.decreeDigest]) for (const word of digest.words) head.integer(word)
     const rolls = new ByteWriter()
     this.rollHistory.write(rolls)
-    return inTurn([[head.done()], this.sessions.inPieces(), [rolls.done()], this.stateOfLaw()])
+    return concatenated([[head.done()], this.sessions.inPieces(), [rolls.done()], this.stateOfLaw()])
   }
 
   /**
@@ -527,7 +527,7 @@ export class LawExecutor {
     const pieces = this.checkedPieces(state, this.lastNumber)
     // Pull the first chunk immediately: until then a generator does not run, so it would not copy the current state.
     const first = pieces.next()
-    return first.done ? [] : inTurn([[first.value], pieces])
+    return first.done ? [] : concatenated([[first.value], pieces])
   }
 
   private *checkedPieces(pieces: Iterable<unknown>, number: number): Generator<Uint8Array, undefined> {
@@ -814,7 +814,7 @@ const isBytes = (given: unknown): given is Uint8Array => !isPromise(given) && gi
 const isIterable = (given: unknown): given is Iterable<unknown> =>
   typeof given === 'object' && given !== null && Symbol.iterator in given
 
-function* inTurn(parts: readonly Iterable<Uint8Array>[]): Generator<Uint8Array, undefined> {
+function* concatenated(parts: readonly Iterable<Uint8Array>[]): Generator<Uint8Array, undefined> {
   for (const part of parts) yield* part
 }
 

@@ -1,5 +1,5 @@
 import { keyOf, sortKeyOf } from './key-order.ts'
-import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.ts'
+import { combined, type Effect, type Life, lifeAfter } from './lifetimes.ts'
 
 /** A key and its value in a snapshot, or in a later state derived from one. */
 export type SavedKey = readonly [key: string, value: string, version: number, life: Life]
@@ -31,7 +31,7 @@ export class ChangedKeys {
   change(key: string, value: string | null, version: number, effect: Effect): void {
     const sortKey = sortKeyOf(key)
     const earlier = this.bySortKey.get(sortKey)
-    const whole = value === null ? '-' : earlier === undefined ? effect : inTurn(earlier.effect, effect)
+    const whole = value === null ? '-' : earlier === undefined ? effect : combined(earlier.effect, effect)
     this.bySortKey.set(sortKey, { value, version, effect: whole })
     if (earlier === undefined) this.sortKeys.push(sortKey)
     if (this.sortKeys.length - this.sorted > Math.max(UNSORTED_MIN, this.sorted / 8)) this.sort()

@@ -61,7 +61,7 @@ export const lifeAfter = (effect: Effect, before: Life): Life =>
   (effect[effect.length === 1 ? 0 : BEFORE.indexOf(before)] ?? '?') as Life
 
 /** Composes the effects of two consecutive changes. */
-export const inTurn = (first: Effect, second: Effect): Effect =>
+export const combined = (first: Effect, second: Effect): Effect =>
   second.length === 1 ? second : effectBy((before) => lifeAfter(second, lifeAfter(first, before)))
 
 function effectBy(after: (before: Life) => Life): Effect {

@@ -124,8 +124,8 @@ test('pieces that are drawn between later decrees are the snapshot of the call, 
 function addInPieces(restoring: Restoring, bytes: Uint8Array, sizes: readonly number[]): void {
   // Unlike that of other arrays, the `slice` of a Buffer makes no copy.
   const buffer = Buffer.alloc(Math.max(...sizes))
-  for (let [at, turn] = [0, 0]; at < bytes.length; turn++) {
-    const piece = bytes.subarray(at, at + (sizes[turn % sizes.length] ?? 1))
+  for (let [at, count] = [0, 0]; at < bytes.length; count++) {
+    const piece = bytes.subarray(at, at + (sizes[count % sizes.length] ?? 1))
     buffer.set(piece)
     restoring.add(buffer.subarray(0, piece.length))
     buffer.fill(0xff)

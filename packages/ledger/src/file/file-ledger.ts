@@ -122,7 +122,7 @@ export class FileLedger implements Ledger {
    * Whether the next batch must begin a new page file, even if it fits into the current one. Set by `raiseFormat` and
    * `cutNow`.
    */
-  private mustTurnPage = false
+  private mustRollOver = false
   /** The durable commit index as of the last synced batch. `read` returns no decree above it. */
   private syncedHeldTo: number
   /** Collects the records of the next batch. */
@@ -199,7 +199,7 @@ export class FileLedger implements Ledger {
     // can still help, since it begins with a small page.
     const hasRoom = freeBytes >= 2 * this.preallocator.sizeAfter(this.page.size)
     if (!hasRoom || this.keptByNextPage() === this.owner.kept) return
-    this.mustTurnPage = true
+    this.mustRollOver = true
     this.flush()
   }
 
@@ -218,7 +218,7 @@ export class FileLedger implements Ledger {
   raiseFormat(format: number): void {
     if (format <= this.owner.format || this.closers !== null) return
     this.owner = { ...this.owner, format }
-    this.mustTurnPage = true
+    this.mustRollOver = true
   }
 
   cut(before: number, historyBytes = 0): void {
@@ -238,7 +238,7 @@ export class FileLedger implements Ledger {
   }
 
   flush(): void {
-    if (this.stage.kind !== 'idle' || (this.nextBatch.isEmpty && !this.mustTurnPage)) return
+    if (this.stage.kind !== 'idle' || (this.nextBatch.isEmpty && !this.mustRollOver)) return
     // Writes and fsyncs succeed on a deleted file too, but the next start would not find the batch.
     const path = `${this.options.folder}/${pageName(this.page.page)}`
     if (this.page.file.isAt?.(path) === false) return this.fail(new PageGoneError(path))
@@ -248,8 +248,8 @@ export class FileLedger implements Ledger {
     this.currentBatch = nextBatch
     const since = this.options.now()
     const hasRoom = this.end + batch.bytes.length <= this.page.size
-    if (hasRoom && !this.mustTurnPage) this.writeAndSync(batch, since, this.acceptedTo)
-    else this.turnPage(batch, since, this.acceptedTo)
+    if (hasRoom && !this.mustRollOver) this.writeAndSync(batch, since, this.acceptedTo)
+    else this.rollOver(batch, since, this.acceptedTo)
   }
 
   read(after: number, maxBytes: number, done: (run: Run, error: ReadError | null) => void): void {
@@ -340,10 +340,10 @@ export class FileLedger implements Ledger {
   }
 
   /** Begins the next page (log segment file) with `batch` as its first batch. Both become durable together. */
-  private turnPage(batch: Batch, since: number, position: number): void {
+  private rollOver(batch: Batch, since: number, position: number): void {
     const { disk, folder } = this.options
     const owner = { ...this.owner, kept: this.keptByNextPage() }
-    this.mustTurnPage = false
+    this.mustRollOver = false
     this.stage = { kind: 'awaiting page', since }
     this.preallocator.take((file) => {
       invariant(this.stage.kind === 'awaiting page', 'a ledger that has failed or was abandoned makes no page')
@@ -373,7 +373,7 @@ export class FileLedger implements Ledger {
     this.advance(batch, made.batchFrom, made.link)
     if (kept !== null) this.removeCutPages(kept)
     // A closing ledger needs another page only if it still has something to write.
-    if (this.closers === null || !this.nextBatch.isEmpty || this.mustTurnPage)
+    if (this.closers === null || !this.nextBatch.isEmpty || this.mustRollOver)
       this.preallocator.prepare(made.size, made.end)
     this.synced(position)
   }

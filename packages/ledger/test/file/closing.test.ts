@@ -14,7 +14,7 @@ const isLocked = (machine: Machine): boolean => {
 }
 
 describe('closing a ledger', () => {
-  test('ends when the batch under way turns the page, and what is gathered behind it turns the next one', () => {
+  test('ends when the batch under way rolls over to a new page, and what is gathered behind it rolls over again', () => {
     const machine = new Machine(1, 16 * 1024)
     const ledger = machine.open()
     machine.write(ledger, ...batch(1))
@@ -30,7 +30,7 @@ describe('closing a ledger', () => {
     expect(machine.open().durableState.writtenTo).toBe(3)
   })
 
-  test('ends when the format is raised while the batch under way turns the page', () => {
+  test('ends when the format is raised while the batch under way rolls over to a new page', () => {
     const machine = new Machine(1, 16 * 1024)
     const ledger = machine.open()
     machine.write(ledger, ...batch(1))

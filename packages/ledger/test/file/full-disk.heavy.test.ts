@@ -44,17 +44,17 @@ test('a disk that is full right after the opening fails the ledger: whoever open
       },
       (result) => {
         if (!result.ok) return reject(result.error)
-        // As a priest does: in a turn of its own, after a promise.
+        // As a priest does: in an iteration of its own, after a promise.
         void Promise.resolve(result.ledger).then((ledger) => {
           ledger.onFailed = ({ code }) => heard.push(code)
           resolve()
         })
       },
     )
-    // One call a turn, with the promises between.
+    // One call an iteration, with the promises between.
     machine.queue.runOne()
   })
-  for (let turn = 0; turn < 20; turn++) {
+  for (let iteration = 0; iteration < 20; iteration++) {
     await null
     machine.queue.runOne()
   }

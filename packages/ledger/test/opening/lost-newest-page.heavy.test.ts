@@ -27,7 +27,7 @@ function loseNewest(machine: Machine, count = 1): void {
 }
 
 /** Writes a decree that is too large for the current page. */
-const turnPage = (machine: Machine, ledger: Ledger, number: number): void =>
+const rollOver = (machine: Machine, ledger: Ledger, number: number): void =>
   machine.write(ledger, voted(1, number, 'x'.repeat(80_000)), passedTo(number))
 
 function founded(machine = new Machine(1, PAGE_BYTES)): { machine: Machine; ledger: Ledger } {
@@ -57,7 +57,7 @@ function failMarkReads(machine: Machine, count: number): void {
 describe('a ledger that has lost its newest page is in doubt', () => {
   test('if that page began because the one before it was full', () => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.loseUnsynced()
     loseNewest(machine)
     const { opened } = machine.open()
@@ -81,7 +81,7 @@ describe('a ledger that has lost its newest page is in doubt', () => {
 
   test.each([1, 2])('if %i reads of the mark fail, although the whole page can be read afterwards', (count) => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.kill()
     loseNewest(machine)
     failMarkReads(machine, count)
@@ -100,7 +100,7 @@ describe('a ledger that has lost its newest page is in doubt', () => {
 
   test('if its priest is named like an archive', () => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.kill()
     loseNewest(machine)
     jest.spyOn(machine.disk, 'absolute').mockImplementation((path) => path.replace('alpha', 'before-1-a'))
@@ -118,7 +118,7 @@ describe('a ledger that has lost its newest page is in doubt', () => {
 
   test.each([1, 2, 3])('if an earlier release wrote it, and %i pages are lost after one start', (count) => {
     const { machine, ledger } = founded()
-    for (const number of [2, 3, 4]) turnPage(machine, ledger, number)
+    for (const number of [2, 3, 4]) rollOver(machine, ledger, number)
     machine.kill()
     removeMarks(machine)
     expect(machine.open().opened.case).toBe('whole')
@@ -154,7 +154,7 @@ describe('a ledger that has lost its newest page is in doubt', () => {
 
   test('for its readers too, which still get the decrees that are left', () => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.kill()
     loseNewest(machine)
     const readings = [readLedger(machine.disk, FOLDER), openReading(machine.disk, FOLDER)]
@@ -254,7 +254,7 @@ describe('no page counts as lost', () => {
       const names = list(folder)
       if (folder !== PAGES) return names
       number += 1
-      turnPage(machine, ledger, number)
+      rollOver(machine, ledger, number)
       return names
     })
     expect(read(machine.disk, FOLDER)).toMatchObject({ doubt: null, findings: [] })
@@ -272,7 +272,7 @@ describe('no page counts as lost', () => {
 
   test('if a power cut garbles the block that was being marked', () => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.kill()
     for (let at = 4_096; at < 8_192; at++) machine.disk.flip(machine.page(1), at, 0x5a)
     expect(machine.open()).toMatchObject({ opened: { case: 'whole' }, heldTo: 2 })
@@ -280,7 +280,7 @@ describe('no page counts as lost', () => {
 
   test('if the block to be marked is unreadable, and so cannot be written in part', () => {
     const { machine, ledger } = founded()
-    turnPage(machine, ledger, 2)
+    rollOver(machine, ledger, 2)
     machine.kill()
     const read = machine.disk.read.bind(machine.disk)
     const fail = (): never => {

@@ -221,7 +221,7 @@ describe('bytes with good checksums that are not those that were sealed', () => 
 })
 
 describe('a chain that takes only the start of a long record', () => {
-  /** The rise of the format turns the page. */
+  /** The rise of the format rolls over to a new page. */
   const PAGE = 2
   const BATCHES = [1, 2, 3]
 

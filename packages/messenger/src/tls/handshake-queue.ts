@@ -5,17 +5,17 @@ import { realTime } from '../real-time.ts'
  * How many handshakes start per event loop iteration. Each takes 1 to 4 ms of CPU. Node accepts one connection per
  * iteration, so starting two makes the queue shrink.
  */
-const HANDSHAKES_IN_A_TURN = 2
+const HANDSHAKES_PER_ITERATION = 2
 /**
- * In a round, each host may start one handshake. A round ends after this many event loop iterations (`turns`) or ms,
+ * In a round, each host may start one handshake. A round ends after this many event loop iterations or ms,
  * even if connections keep arriving.
  */
-const ROUND = { turns: 16, ms: 50 }
+const ROUND = { iterations: 16, ms: 50 }
 /**
  * An event loop iteration that starts no handshake earns the queue an extra one, to be started later. It earns a whole
  * one if it took this long, and otherwise a proportional fraction.
  */
-const LONG_TURN_MS = 4
+const LONG_ITERATION_MS = 4
 /** The queue length beyond which connections are left in the kernel's backlog, where they cost this process nothing. */
 export const HANDSHAKES_WAITING = 4_096
 
@@ -78,19 +78,19 @@ export class HandshakeQueue {
     const scheduledAt = realTime().performance.now()
     realTime().setImmediate(() => {
       this.isScheduled = false
-      this.endTurn(realTime().performance.now() - scheduledAt)
+      this.endIteration(realTime().performance.now() - scheduledAt)
       this.schedule()
     })
   }
 
-  private endTurn(tookMs: number): void {
+  private endIteration(tookMs: number): void {
     const { size } = this
-    this.round.turns += 1
-    for (let begun = 0; begun < HANDSHAKES_IN_A_TURN; begun++) {
+    this.round.iterations += 1
+    for (let begun = 0; begun < HANDSHAKES_PER_ITERATION; begun++) {
       if (this.isRoundOver) this.endRound()
       this.beginNext()
     }
-    if (this.size === size) this.round.owed += Math.min(1, tookMs / LONG_TURN_MS)
+    if (this.size === size) this.round.owed += Math.min(1, tookMs / LONG_ITERATION_MS)
     this.hasAccepted = false
   }
 
@@ -120,8 +120,8 @@ export class HandshakeQueue {
     // Without new connections, or with a full queue, stop favouring accepts over handshakes. Accepting into a full
     // queue would evict connections, while new ones can wait in the kernel.
     if (!this.hasAccepted || this.size >= Math.min(HANDSHAKES_WAITING, this.room.freeSockets())) return true
-    return this.round.turns >= ROUND.turns || realTime().performance.now() - this.round.begunAt >= ROUND.ms
+    return this.round.iterations >= ROUND.iterations || realTime().performance.now() - this.round.begunAt >= ROUND.ms
   }
 }
 
-const newRound = () => ({ served: new Set<string>(), turns: 0, owed: 0, begunAt: realTime().performance.now() })
+const newRound = () => ({ served: new Set<string>(), iterations: 0, owed: 0, begunAt: realTime().performance.now() })

@@ -64,7 +64,7 @@ export function connectToHost(host: string, port: number, record: number, done: 
   }
   const found = (error: Error | null, addresses: readonly LookupAddress[]) => {
     if (error !== null) return done(error, null)
-    untried = byTurns(addresses, record)
+    untried = interleaved(addresses, record)
     tryNext()
   }
   const family = isIP(host)
@@ -80,12 +80,12 @@ export function connectToHost(host: string, port: number, record: number, done: 
  * address's family leads. Each family is sorted, then rotated by `record`. Without sorting, a name server that rotates
  * its answers could cancel that rotation.
  */
-function byTurns(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
+function interleaved(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
   const sorted = [...addresses].sort((a, b) => Number(a.address > b.address) - Number(a.address < b.address))
   const preferred = sorted.filter(({ family }) => family === addresses[0]?.family)
   const others = sorted.filter((address) => !preferred.includes(address))
-  const at = (kind: LookupAddress[], turn: number) => (turn < kind.length && kind[(turn + record) % kind.length]) || []
-  return addresses.flatMap((_, turn) => [at(preferred, turn), at(others, turn)].flat())
+  const at = (kind: LookupAddress[], rank: number) => (rank < kind.length && kind[(rank + record) % kind.length]) || []
+  return addresses.flatMap((_, rank) => [at(preferred, rank), at(others, rank)].flat())
 }
 
 function joined(errors: readonly DialError[]): DialError {

@@ -27,25 +27,25 @@ const waiting = new Set<WaitingDial>()
  * @param dial calls back once, asynchronously; returns a function that cancels the dial
  * @returns a function that cancels the dial, whether it has started or not
  */
-export function dialInTurn(url: string, dial: (done: Done) => () => void, done: Done): () => void {
+export function queueDial(url: string, dial: (done: Done) => () => void, done: Done): () => void {
   let isSettled = false
   let cancelDial: (() => void) | null = null
-  const turn: WaitingDial = { url, begin, fail: (failure) => settle() && done(null, failure) }
+  const queued: WaitingDial = { url, begin, fail: (failure) => settle() && done(null, failure) }
   if (underWay.size < DIALS_AT_ONCE || firstFor(url, underWay) === undefined) begin()
-  else waiting.add(turn)
+  else waiting.add(queued)
   return () => {
     if (!settle() || cancelDial === null) return
     cancelDial()
-    endTurn(turn)
+    endDial(queued)
   }
 
   function begin(): void {
-    waiting.delete(turn)
-    underWay.add(turn)
+    waiting.delete(queued)
+    underWay.add(queued)
     cancelDial = dial((connection, failure) => {
       settle()
       const others = failure === null ? [] : takeWaitingFor(url)
-      endTurn(turn)
+      endDial(queued)
       done(connection, failure)
       if (failure !== null) for (const other of others) other.fail(failure)
     })
@@ -53,7 +53,7 @@ export function dialInTurn(url: string, dial: (done: Done) => () => void, done: 
   function settle(): boolean {
     if (isSettled) return false
     isSettled = true
-    waiting.delete(turn)
+    waiting.delete(queued)
     return true
   }
 }
@@ -64,14 +64,14 @@ function takeWaitingFor(url: string): WaitingDial[] {
   return taken
 }
 
-function firstFor(url: string, turns: Iterable<WaitingDial>): WaitingDial | undefined {
-  for (const turn of turns) if (turn.url === url) return turn
+function firstFor(url: string, dials: Iterable<WaitingDial>): WaitingDial | undefined {
+  for (const queued of dials) if (queued.url === url) return queued
   return undefined
 }
 
-function endTurn(turn: WaitingDial): void {
-  underWay.delete(turn)
-  if (firstFor(turn.url, underWay) === undefined) firstFor(turn.url, waiting)?.begin()
+function endDial(queued: WaitingDial): void {
+  underWay.delete(queued)
+  if (firstFor(queued.url, underWay) === undefined) firstFor(queued.url, waiting)?.begin()
   const [next] = waiting
   if (underWay.size < DIALS_AT_ONCE) next?.begin()
 }

@@ -19,7 +19,7 @@ import {
 import { dialTls, tlsCauseOf, tlsFailureText } from '../tls/client.ts'
 import { connectToHost, type DialError } from './connect.ts'
 import { WebSocketConnection } from './connection.ts'
-import { dialInTurn } from './dial-queue.ts'
+import { queueDial } from './dial-queue.ts'
 import { listenForWebSockets } from './listen.ts'
 import { slowLookupText } from './name-lookup.ts'
 import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.ts'
@@ -36,7 +36,7 @@ export class WebSocketNetwork implements Network {
     const dial = (ended: typeof done) => dialWebSocket(options, this.settings, ended)
     // Only client dials are queued. Priests and god make few connections, and must not wait behind clients in the same
     // process.
-    return options.door === 'citizen' ? dialInTurn(dialledUrl(options).url, dial, done) : dial(done)
+    return options.door === 'citizen' ? queueDial(dialledUrl(options).url, dial, done) : dial(done)
   }
 
   /** The host `::` listens on all IPv6 and IPv4 addresses, and falls back to `0.0.0.0` on a system without IPv6. */

@@ -117,7 +117,7 @@ test.each([null, 'open sesame, please'])(
         outcome = failure?.message ?? 'accepted'
         connection?.terminate()
       })
-      for (let turn = 0; turn < 4; turn++) {
+      for (let iteration = 0; iteration < 4; iteration++) {
         clock.advance(0)
         await Promise.resolve()
       }

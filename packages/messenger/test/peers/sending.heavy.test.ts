@@ -8,7 +8,7 @@ const KIB = 1024
 const MIB = 1024 * KIB
 
 describe('sending', () => {
-  test('all messages of a turn for a peer are one frame, which comes from the identity in the hello', () => {
+  test('all messages of an iteration for a peer are one frame, which comes from the identity in the hello', () => {
     const network = new TestNetwork()
     const [alpha, beta] = network.connected(ALPHA, BETA)
     alpha?.messenger.send(BETA, ask(1))

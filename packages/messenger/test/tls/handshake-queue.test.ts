@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextIteration } from 'node:timers/promises'
 import { HandshakeQueue } from '../../src/tls/handshake-queue.ts'
 
 const ROOMY = { freeSockets: () => 1_000, onBegun() {} }
@@ -12,28 +12,28 @@ test('hosts take turns, and a handshake that was taken out uses none', async () 
   const endQuiet = add('127.0.0.3', 'quiet')
   flood[1]?.()
   expect(queue.size).toBe(4)
-  await nextTurn()
+  await nextIteration()
   expect(begun.splice(0)).toEqual(['flood 1', 'quiet'])
   add('127.0.0.3', 'quiet again')
   endQuiet()
-  await nextTurn()
+  await nextIteration()
   expect(begun.splice(0)).toEqual(['flood 3', 'quiet again'])
-  await nextTurn()
+  await nextIteration()
   expect(begun).toEqual(['flood 4'])
 })
 
 test('while connections keep arriving, a crowd goes on, and hosts with one handshake each wait for nothing', async () => {
   const queue = new HandshakeQueue(ROOMY)
   const begun = { crowd: 0, others: 0 }
-  for (let turn = 1; turn <= 40; turn++) {
+  for (let iteration = 1; iteration <= 40; iteration++) {
     queue.accepted()
     queue.add('127.0.0.1', () => begun.crowd++)
-    queue.add(`127.0.1.${turn}`, () => begun.others++)
-    await nextTurn()
-    expect(begun.others).toBeGreaterThanOrEqual(turn - 1)
+    queue.add(`127.0.1.${iteration}`, () => begun.others++)
+    await nextIteration()
+    expect(begun.others).toBeGreaterThanOrEqual(iteration - 1)
   }
   expect(begun.crowd).toBeGreaterThanOrEqual(3)
-  while (queue.size > 0) await nextTurn()
+  while (queue.size > 0) await nextIteration()
   expect(begun).toEqual({ crowd: 40, others: 40 })
 })
 
@@ -42,15 +42,15 @@ test.each([
   ['all', 100],
 ])('a process with long turns keeps up with a host that connects in %s of them', async (_, quietEvery) => {
   const queue = new HandshakeQueue(ROOMY)
-  for (let turn = 1; turn <= 60; turn++) {
-    if (turn % quietEvery > 0) {
+  for (let iteration = 1; iteration <= 60; iteration++) {
+    if (iteration % quietEvery > 0) {
       queue.accepted()
       queue.add('127.0.0.1', () => {})
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)
-    await nextTurn()
+    await nextIteration()
     // No more wait than arrive within one round.
     expect(queue.size).toBeLessThanOrEqual(12)
   }
-  while (queue.size > 0) await nextTurn()
+  while (queue.size > 0) await nextIteration()
 })

@@ -96,18 +96,18 @@ describe('a port with a certificate', () => {
   })
 })
 
-test('handshakes that arrive together are spread over turns of the event loop, and all succeed', async () => {
+test('handshakes that arrive together are spread over iterations of the event loop, and all succeed', async () => {
   const { number, http } = await open(new Side(good))
   const sockets = Array.from({ length: 40 }, () => createConnection(number, '127.0.0.1'))
   await Promise.all(sockets.map((socket) => once(socket, 'connect')))
   // The port accepts connections in their order, so it has all of them once it has answered.
   await fetch(`${http}/live`)
-  let [inThisTurn, most] = [0, 0]
+  let [inThisIteration, most] = [0, 0]
   const shake = async (socket: Socket) => {
     const secured = connect({ socket, ca, host: '127.0.0.1' })
     await once(secured, 'secureConnect')
-    most = Math.max(most, ++inThisTurn)
-    setImmediate(() => (inThisTurn = 0))
+    most = Math.max(most, ++inThisIteration)
+    setImmediate(() => (inThisIteration = 0))
     secured.destroy()
   }
   await Promise.all(sockets.map(shake))
@@ -222,7 +222,7 @@ describe('certificates that are exchanged', () => {
     expect(listener.endsAt).toBeGreaterThan(Number(endsAt))
   })
 
-  test('cannot turn TLS on, since the port would go on without it', () => {
+  test('cannot iteration TLS on, since the port would go on without it', () => {
     expect(() => new Side({ ca }).set(good)).toThrow(expect.objectContaining({ code: 'USAGE' }))
   })
 })

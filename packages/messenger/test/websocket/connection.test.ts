@@ -1,5 +1,5 @@
 import dns from 'node:dns'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as nextIteration } from 'node:timers/promises'
 import * as fc from 'fast-check'
 import type { Recorder } from '../../../../testing/messenger/port.ts'
 import { inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.ts'
@@ -184,7 +184,7 @@ describe('the other side', () => {
     const { client, far } = await connect()
     client.socket.pause()
     expect(far.connection.send([new Uint8Array(20 * MIB)])).toBe(false)
-    await nextTurn()
+    await nextIteration()
     far.connection.send([new Uint8Array(12 * MIB)])
     expect(far.connection.bufferedBytes).toBeGreaterThan(highWaterBytes)
     let bufferedAtDrain: number | null = null

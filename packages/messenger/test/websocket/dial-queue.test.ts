@@ -1,4 +1,4 @@
-import { DIALS_AT_ONCE, dialInTurn } from '../../src/websocket/dial-queue.ts'
+import { DIALS_AT_ONCE, queueDial } from '../../src/websocket/dial-queue.ts'
 
 test('dials to a silent host do not hold up those to another, which begin one at a time', () => {
   const begun: string[] = []
@@ -7,7 +7,7 @@ test('dials to a silent host do not hold up those to another, which begin one at
       begun.push(url)
       return () => {}
     }
-    return dialInTurn(url, begin, () => {})
+    return queueDial(url, begin, () => {})
   }
   const silent = Array.from({ length: DIALS_AT_ONCE + 5 }, () => dial('silent'))
   expect(begun.splice(0)).toHaveLength(DIALS_AT_ONCE)

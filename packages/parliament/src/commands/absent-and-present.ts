@@ -4,7 +4,7 @@ import { secretFrom } from '../input/secret-file.ts'
 import { priestArgument } from '../input/value-parsers.ts'
 import { EXIT, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
-import { givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.ts'
+import { givenGods, godOf, godSettings, tryEachGod } from '../settings/god.ts'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({
@@ -18,7 +18,7 @@ const presence = (what: 'absent' | 'present', describe: string) =>
       const { tls } = await tlsFilesFrom(values)
       const priest = priestArgument(name)
       const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
-      await tryGodsInTurn(gods, values.deadline, (god, deadlines) =>
+      await tryEachGod(gods, values.deadline, (god, deadlines) =>
         setPresence({ ...secret, ...deadlines, tls, god, name: priest, present: what === 'present' }),
       )
       print(json, { name, present: what === 'present' }, `${name} is ${what}`)

@@ -7,7 +7,7 @@ import { command } from '../define-command.ts'
 import { secretFrom } from '../input/secret-file.ts'
 import { EXIT, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
-import { chamberToken, givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.ts'
+import { chamberToken, givenGods, godOf, godSettings, tryEachGod } from '../settings/god.ts'
 import { originFrom } from '../settings/shared-flags.ts'
 
 export const chamber = command({
@@ -21,7 +21,7 @@ export const chamber = command({
     const { secret } = secretFrom(values['secret-file'], values.url)
     const { tls } = await tlsFilesFrom(values)
     const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
-    await tryGodsInTurn(gods, values.deadline, async (god, { reachMs }) => {
+    await tryEachGod(gods, values.deadline, async (god, { reachMs }) => {
       const { origin, hasSecret } = await pageOf(god, tls, reachMs)
       // Put the credentials in the URL fragment, which browsers do not send, so they stay out of server logs.
       const fields = new URLSearchParams()

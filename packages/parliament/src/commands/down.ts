@@ -5,7 +5,7 @@ import { secretFrom } from '../input/secret-file.ts'
 import { openStderrLog } from '../output/logger.ts'
 import { EXIT, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
-import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.ts'
+import { givenGods, godEnvironment, godSettings, tryEachGod } from '../settings/god.ts'
 
 export const down = command({
   usage: 'down',
@@ -26,7 +26,7 @@ export const down = command({
     const gods = givenGods({ values, origins })
     if (gods !== null) {
       const { tls } = await tlsFilesFrom(values)
-      await tryGodsInTurn(gods, values.deadline, (url, deadlines) =>
+      await tryEachGod(gods, values.deadline, (url, deadlines) =>
         commandGod({ ...environment, ...deadlines, tls, url, command: 'down' }),
       )
     } else await endIsland({ ...environment, dir: values.dir, deadlineMs: values.deadline, logger: log })

@@ -13,7 +13,7 @@ import { countdown, networkDefault, roundTrip, secretFile } from '../settings/sh
 import { tlsCa } from '../settings/tls.ts'
 import { parliamentUrl } from '../settings/url.ts'
 import { accessWith, isOver } from '../survey/ask-all-priests.ts'
-import { examine, TURN_SHARE } from '../survey/examine.ts'
+import { ATTEMPT_SHARE, examine } from '../survey/examine.ts'
 
 /** With `--wait`, the pause between health checks, each of which costs a decree. */
 const LOOK_AGAIN_MS = 1_000
@@ -30,7 +30,7 @@ const settings = {
   deadline: value(
     'how long it may take; a priest that needs longer is absent or lags',
     duration,
-    networkDefault(5_000, STATUS_ROUND_TRIPS / TURN_SHARE),
+    networkDefault(5_000, STATUS_ROUND_TRIPS / ATTEMPT_SHARE),
   ),
   wait: value<number | null>(
     'try again for this long, and exit with 0 once only the size of the store or memory is a problem',

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises'
 import type { WatchEvent } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
@@ -161,9 +161,9 @@ async function runForEach(
       do {
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
         // Ctrl-C reaches both processes, and a command that traps it may exit with 0. Node may report that exit first,
-        // although our signal has arrived too. The event loop reads pending signals between these two turns.
-        await nextTurn()
-        await nextTurn()
+        // although our signal has arrived too. The event loop reads pending signals between these two iterations.
+        await nextIteration()
+        await nextIteration()
         if (signal.aborted) return
         runs.failures = exit !== 0 && repeats ? runs.failures + 1 : 0
         if (exit !== 0) await reportFailure(program, exit, event.decree, runs, signal)

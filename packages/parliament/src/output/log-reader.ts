@@ -129,7 +129,7 @@ export class Tail {
     // Look for newer files first, and read the current file afterwards. In the other order, we could miss lines that
     // are written just before a rotation.
     const newer = this.newer()
-    return [this.read(), ...newer.map((fd) => [...this.turnTo(fd), ...this.read()])].flat()
+    return [this.read(), ...newer.map((fd) => [...this.switchTo(fd), ...this.read()])].flat()
   }
 
   /**
@@ -163,7 +163,7 @@ export class Tail {
   }
 
   /** Switches to the file `fd`. @returns the old file's unterminated last line, as a full disk leaves it */
-  private turnTo(fd: number): string[] {
+  private switchTo(fd: number): string[] {
     const torn = this.torn()
     this.close()
     this.fd = fd

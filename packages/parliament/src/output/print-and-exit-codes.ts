@@ -76,7 +76,7 @@ function writeWholeToFiles(): void {
 
 /** Waits until stdout is flushed and fsynced. A network file system may report a full disk only then. */
 async function flushStdout(): Promise<void> {
-  // The error of the last write is emitted after its callback, and before the next turn of the event loop.
+  // The error of the last write is emitted after its callback, and before the next iteration of the event loop.
   await new Promise<void>((resolve) => process.stdout.write('', () => setImmediate(resolve)))
   if (!isUnsynced) return
   isUnsynced = false
@@ -142,7 +142,7 @@ export function print(json: boolean, result: object, line: string): void {
 /**
  * Escapes control characters if the output goes to a terminal. Clients choose keys, values and names, which could
  * otherwise move the cursor, change the title, or fake output. Escaped JSON still parses to the same value. Lone
- * surrogates are escaped for every reader, since UTF-8 would turn them into U+FFFD.
+ * surrogates are escaped for every reader, since UTF-8 would iteration them into U+FFFD.
  */
 function forReader({ isTTY }: { readonly isTTY?: boolean }, text: string): string {
   if (isTTY === true) return withoutControls(text, '\t\n')

@@ -52,7 +52,7 @@ type Deadlines = { readonly deadlineMs: number; readonly reachMs: number }
  * Tries the addresses in turn until a god is reached. Its answer is final, even if it is an error.
  * @throws ParliamentError UNREACHABLE if none is reached
  */
-export async function tryGodsInTurn(
+export async function tryEachGod(
   gods: readonly string[],
   deadlineMs: number,
   send: (god: string, deadlines: Deadlines) => Promise<void>,

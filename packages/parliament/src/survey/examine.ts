@@ -7,7 +7,7 @@ import { askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-al
  * A health check passes a test decree through one priest. If there is no result after this fraction of the deadline, it
  * also tries the next priest.
  */
-export const TURN_SHARE = 1 / 5
+export const ATTEMPT_SHARE = 1 / 5
 /** Polling interval for a priest that has not applied the test decree yet. It learns of it with the next heartbeat. */
 const ASK_AGAIN_MS = 100
 
@@ -21,15 +21,15 @@ export async function examine(
   leftMs: () => number,
   founders: readonly string[] = [],
 ): Promise<HealthReport> {
-  const turnMs = leftMs() * TURN_SHARE
-  const atMostATurn = (event: Promise<unknown>) =>
+  const shareMs = leftMs() * ATTEMPT_SHARE
+  const atMostAShare = (event: Promise<unknown>) =>
     new Promise<void>((resolve) => {
-      const cancel = access.clock.after(turnMs, resolve)
+      const cancel = access.clock.after(shareMs, resolve)
       void event.then(cancel).then(resolve)
     })
   const firstAnswers = new Map<string, Promise<PriestAnswer>>()
   const attempts: Promise<Trial | null>[] = []
-  let lastTurn = Promise.resolve()
+  let lastAttempt = Promise.resolve()
   let pass: (trial: Trial) => void = () => {}
   let hasPassed = false
   const passed = new Promise<Trial>((resolve) => {
@@ -37,16 +37,16 @@ export async function examine(
   })
   /**
    * Queues an attempt to pass the test decree through `url`. It starts when the previous attempt has ended or has run
-   * for `turnMs`. A slow attempt is not cancelled.
+   * for `shareMs`. A slow attempt is not cancelled.
    */
-  const tryInTurn = (url: string) => {
-    const attempt = lastTurn.then(async () => {
+  const tryNext = (url: string) => {
+    const attempt = lastAttempt.then(async () => {
       const trial = hasPassed || isOver(leftMs) ? null : await passDecree(url, addresses.parliament, access, leftMs)
       hasPassed ||= trial?.passed === true
       if (trial?.passed) pass(trial)
       return trial
     })
-    lastTurn = lastTurn.then(() => atMostATurn(attempt))
+    lastAttempt = lastAttempt.then(() => atMostAShare(attempt))
     return attempt
   }
   const surveyed = surveyPriests(addresses, async (url, parliament) => {
@@ -54,11 +54,11 @@ export async function examine(
     firstAnswers.set(url, asked)
     const status = statusIn(await asked)
     // Try the president first, since its reason for a refusal is the most informative.
-    if (status !== null && status.president === status.name) attempts.unshift(tryInTurn(url))
-    else if (status !== null) attempts.push(othersTurn.then(() => tryInTurn(url)))
+    if (status !== null && status.president === status.name) attempts.unshift(tryNext(url))
+    else if (status !== null) attempts.push(othersBegin.then(() => tryNext(url)))
     return asked
   })
-  const othersTurn: Promise<void> = atMostATurn(surveyed.catch(() => {}))
+  const othersBegin: Promise<void> = atMostAShare(surveyed.catch(() => {}))
   const failed = surveyed.then(async () => (await Promise.all(attempts)).find((trial) => trial !== null) ?? TOO_LATE)
   const trial = await Promise.race([passed, failed])
   if (attempts.length === 0) return judgeHealth(await surveyed, { trial: NOBODY })

@@ -102,7 +102,7 @@ describe('coalesced events', () => {
     async function* arriving(): AsyncGenerator<WatchEvent, undefined> {
       yield { cursor: '', kind: 'change', decree: 1, changes: [entry('forgotten', 1)] }
       yield { cursor: '', kind: 'state', decree: 2, entries: [entry('gone', 2), ...many], first: true, more: true }
-      for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
+      for (let iteration = 0; iteration < 3; iteration++) await new Promise(setImmediate)
       yield { cursor: '', kind: 'state', decree: 2, entries: [entry('😀', 2)], first: false, more: false }
       yield {
         cursor: '',

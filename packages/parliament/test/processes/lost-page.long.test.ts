@@ -13,15 +13,15 @@ test('a sole priest goes back and forward without a false alarm, and then notice
   await cluster.start('--hold-level', `${LAST.level}`)
   const large = 'x'.repeat(300_000)
   const releases = [THIS_BUILD, LAST.release, THIS_BUILD]
-  for (const [turn, release] of releases.entries()) {
+  for (const [round, release] of releases.entries()) {
     // Each release fills the small page of its start, and so begins another.
     const writer = cluster.citizen()
     await writer.put('large', large)
-    await writer.put('turn', `${turn}`)
+    await writer.put('round', `${round}`)
     await cluster.stopPriest('alpha', 'SIGKILL')
     cluster.startPriest('alpha', { release })
     await cluster.catchesUp('alpha')
-    expect((await cluster.citizen().get('turn')).value).toBe(`${turn}`)
+    expect((await cluster.citizen().get('round')).value).toBe(`${round}`)
   }
   await cluster.stopPriest('alpha')
   const folder = cluster.folderOf('alpha')

@@ -84,7 +84,7 @@ export class Confirmations {
    * applied yet gets our latest digest meanwhile. Otherwise a busy peer, which keeps asking about newer decrees, might
    * never get a reply.
    */
-  turnEnds(): void {
+  iterationEnds(): void {
     for (const [name, asker] of this.askers) {
       const number = Math.min(asker.number, this.options.executor.number)
       if (number > asker.toldTo) this.send(name, TELLS, number)

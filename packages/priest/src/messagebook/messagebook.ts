@@ -233,7 +233,7 @@ export class Messagebook {
    * serialize, which costs least now, during the fsync, and no other priest may have them yet. Short lines, such as
    * votes, wait for a later flush to save a system call.
    */
-  endTurn(): void {
+  endIteration(): void {
     this.at = null
     if (this.hasDecrees) this.flush()
   }

@@ -40,7 +40,7 @@ export class DecreesBegun {
   private lastPassed: { readonly above: number; readonly upTo: number; readonly runs: readonly Run[] } | null = null
 
   sentBeginBallot(to: Name, message: BeginBallot): void {
-    this.turnTo(message.ballot)
+    this.switchTo(message.ballot)
     if (!this.toldTo.has(to)) this.toldTo.set(to, 0)
     if (message === this.lastMessage) return
     this.lastMessage = message
@@ -60,7 +60,7 @@ export class DecreesBegun {
    * null if `upTo` was sent before. Peers with the same previous index share the array.
    */
   sentPassedUpTo(to: Name, ballot: Ballot, upTo: number): readonly Run[] | null {
-    this.turnTo(ballot)
+    this.switchTo(ballot)
     const before = this.toldTo.get(to) ?? 0
     if (upTo <= before) return null
     this.toldTo.set(to, upTo)
@@ -112,7 +112,7 @@ export class DecreesBegun {
     this.bytes -= bytesOf(decrees)
   }
 
-  private turnTo(ballot: Ballot): void {
+  private switchTo(ballot: Ballot): void {
     if (sameBallot(this.ballot, ballot)) return
     this.ballot = ballot
     this.begun = new OrderedRuns()

@@ -159,7 +159,8 @@ const IDS_KEPT = 32_768
 const LINK_UNREAD_BYTES_MAX = 256 * 1024
 
 /**
- * Another priest that forwards its citizens' requests to this one. A turn's replies are normally sent back together.
+ * Another priest that forwards its citizens' requests to this one. An iteration's replies are normally sent back
+ * together.
  */
 export class ForwardingPriest implements Requester {
   readonly isPriest = true
@@ -177,7 +178,7 @@ export class ForwardingPriest implements Requester {
   /** The last request id received in each slot, indexed by id modulo IDS_KEPT. */
   private readonly lastIds = new Float64Array(IDS_KEPT)
 
-  /** @param onReply schedules a turn, so that queued replies are flushed */
+  /** @param onReply schedules an iteration, so that queued replies are flushed */
   constructor(name: Name, life: Life, carrier: RequestCarrier, onReply: () => void) {
     this.name = name
     this.life = life

@@ -14,14 +14,14 @@ const LARGE_FRAME_BYTES = 32 * 1024
 
 /**
  * Creates an in-memory network that leads to the priest's endpoint for citizens.
- * @param endOfTurn calls back soon, like `setImmediate`
+ * @param endOfIteration calls back soon, like `setImmediate`
  */
 export function reachableHere(
   clock: Clock,
-  endOfTurn: (call: () => void) => void,
+  endOfIteration: (call: () => void) => void,
   citizen: Door,
 ): Here & { close(): void } {
-  const hasTime = timeOfTurn(clock, endOfTurn)
+  const hasTime = timeOfIteration(clock, endOfIteration)
   const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
@@ -29,10 +29,10 @@ export function reachableHere(
     // iteration has used up its time budget, large frames wait for the next one. Meanwhile they count as unread, as on
     // a slow network.
     const run = () => {
-      if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
+      if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfIteration(run)
       else if (!isCancelled) call()
     }
-    endOfTurn(run)
+    endOfIteration(run)
     return () => {
       isCancelled = true
     }
@@ -43,13 +43,15 @@ export function reachableHere(
   return { url: `ws://${PRIEST}:${PORT}`, network: new MemoryNetwork(hub, 'citizen'), close: () => inside.kill() }
 }
 
-/** Returns a function that reports whether at most `SENDING_MS_MAX` has elapsed since its first call in this turn. */
-function timeOfTurn(clock: Clock, endOfTurn: (call: () => void) => void): () => boolean {
+/**
+ * Returns a function that reports whether at most `SENDING_MS_MAX` has elapsed since its first call in this iteration.
+ */
+function timeOfIteration(clock: Clock, endOfIteration: (call: () => void) => void): () => boolean {
   let since: number | null = null
   return () => {
     if (since === null) {
       since = clock.now()
-      endOfTurn(() => {
+      endOfIteration(() => {
         since = null
       })
     }

@@ -129,7 +129,7 @@ export class LeaseKeeper implements Proposer {
   }
 
   /**
-   * Proposes a `presides` or `expire` decree if one is due. Called at the end of each turn; does nothing without
+   * Proposes a `presides` or `expire` decree if one is due. Called at the end of each iteration; does nothing without
    * leases.
    */
   advance(): void {

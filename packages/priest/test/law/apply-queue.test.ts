@@ -47,18 +47,18 @@ function behind(...pages: number[]): Bench {
   for (const count of pages) {
     bench.hear({ type: 'Page', from, decrees: new Array(count).fill(OLIVE_DAY), passedTo: 1_000_000 })
     from += count
-    bench.turn()
+    bench.iteration()
     bench.sync()
   }
   bench.taken()
   return bench
 }
 
-test('while the law is behind, each turn handles first what has arrived, and then gives the law one slice of time', () => {
+test('while the law is behind, each iteration handles first what has arrived, and then gives the law one slice of time', () => {
   const bench = behind(100)
   const rulings = [1, 2].map(() => {
     bench.hear({ type: 'Ask', round: 1, heldTo: 0 })
-    bench.turn()
+    bench.iteration()
     const trace = bench.taken()
     expect(trace.indexOf('step Ask')).toBeLessThan(trace.findIndex((line) => line.startsWith('ruling')))
     return trace.filter((line) => line.startsWith('ruling'))
@@ -67,8 +67,8 @@ test('while the law is behind, each turn handles first what has arrived, and the
     ['ruling 1', 56],
     ['ruling 57', 44],
   ])
-  bench.turn()
-  expect(bench.turns).toEqual([])
+  bench.iteration()
+  expect(bench.iterations).toEqual([])
 })
 
 test('a priest asks for no more pages while the queue for its law is more than half full', () => {
@@ -76,7 +76,7 @@ test('a priest asks for no more pages while the queue for its law is more than h
     bench.said.length = 0
     for (let ticks = 0; ticks < 20; ticks++) {
       bench.tick()
-      bench.turn()
+      bench.iteration()
     }
     return bench.said.some(({ type }) => type === 'PageWanted')
   }
@@ -100,7 +100,7 @@ test('nor does it read further in its own ledger behind a decree that was lost',
   const goOn = () => {
     for (let ticks = 0; ticks < 40; ticks++) {
       bench.tick()
-      bench.turn()
+      bench.iteration()
       bench.sync()
     }
     return read.map((after) => (after - 1) / 16_384)

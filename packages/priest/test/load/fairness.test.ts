@@ -59,7 +59,7 @@ test('citizens get the same number of bytes each, in the order of their requests
   for (let id = 1; id <= 100; id++) bench.ask(petition(id, 64 * KIB - 64))
   for (let id = 101; id <= 120; id++) bench.ask(petition(id, 256 * KIB - 64), other)
   bench.hearsNow(BETA)
-  for (let turn = 1; turn < 100; turn++) bench.requestTable.dispatch()
+  for (let iteration = 1; iteration < 100; iteration++) bench.requestTable.dispatch()
   const order = forwarded(bench)
   expect(order).toHaveLength(120)
   expect(order.filter((seq) => seq <= 100)).toEqual(Array.from({ length: 100 }, (_, i) => i + 1))

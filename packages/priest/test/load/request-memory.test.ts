@@ -24,7 +24,7 @@ function handedOn(...asked: readonly RequestMessage[]): readonly RequestMessage[
 
 const short = (asked: RequestMessage): RequestMessage =>
   ({ ...asked, left: LEFT_MS, body: new Uint8Array(SHORT_BYTES).fill(7) }) as RequestMessage
-/** A long inquiry that is answered in the turn in which it arrives. */
+/** A long inquiry that is answered in the iteration in which it arrives. */
 const long = (bytes = 2 * MIB - 1_000): RequestMessage => inquiry(2, 'local', 0, bytes)
 
 /** Submits the first request of a frame. */

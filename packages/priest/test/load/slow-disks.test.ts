@@ -12,12 +12,12 @@ function slowDown(hosts: readonly Host[], ms: number): void {
   for (const host of hosts) host.syncMs = () => Math.round(ms * (0.5 + chance()))
 }
 
-/** @param turn rotates the followers, of which the first has the citizen */
-async function parliament(names: readonly string[], turn = 0, founding = Island.founded(...names)) {
+/** @param rotation rotates the followers, of which the first has the citizen */
+async function parliament(names: readonly string[], rotation = 0, founding = Island.founded(...names)) {
   const island = await founding
   const { president } = island
   const followers = names.filter((name) => name !== president.name).map((name) => island.host(name))
-  const others = [...followers.slice(turn), ...followers.slice(0, turn)]
+  const others = [...followers.slice(rotation), ...followers.slice(0, rotation)]
   const citizen = island.greeting(others[0]?.name ?? president.name)
   const session = await citizen.session()
   let seq = 0
@@ -113,8 +113,8 @@ test('a president that waits for disks which hang resigns in the end, since othe
 
 test.each([0, 1, 2, 3])(
   'a president that needs a hung disk gives way to a priest that has a majority without both (order %d)',
-  async (turn) => {
-    const { island, president, others, write } = await parliament(FIVE, turn)
+  async (rotation) => {
+    const { island, president, others, write } = await parliament(FIVE, rotation)
     const [, hanging, ...apart] = others
     hanging?.disk.hang()
     await write()

@@ -68,13 +68,13 @@ test.each([
 
 test('between two slices of the law everything that has arrived is handled, also if only one citizen is connected', async () => {
   const { island, president, citizen, session } = await parliament(1, ['alpha'])
-  const { turns } = president.waitedFor
+  const { iterations } = president.waitedFor
   ask(citizen, session, 1)
   await island.until(() => answers(citizen) === 2)
-  expect(president.waitedFor.turns).toBe(turns)
+  expect(president.waitedFor.iterations).toBe(iterations)
   ask(citizen, session, 500)
   await island.until(() => answers(citizen) === 502)
-  expect(president.waitedFor.turns).toBeGreaterThan(turns)
+  expect(president.waitedFor.iterations).toBeGreaterThan(iterations)
 })
 
 test('a president that leaves while its law is behind first answers what has passed', async () => {

@@ -72,46 +72,46 @@ function setUp() {
       watches.watch(watcher, { type: 'watch', id, topic: topicOf(id), after: null, seen: 0, ...more })
     return watcher
   }
-  /** @returns how many replies of each kind the turn has made, and with `isAlone` not the turns after it */
-  const endTurn = (isAlone = false) => {
+  /** @returns how many replies of each kind the iteration has made, and with `isAlone` not the iterations after it */
+  const endIteration = (isAlone = false) => {
     watches.tick(clock.now())
-    watches.turnEnds()
+    watches.iterationEnds()
     while (scheduler.serve() && !isAlone);
     const counts = Object.fromEntries(told)
     told.clear()
     return counts
   }
-  return { law, clock, told, keeper, history, watches, put, watch, endTurn }
+  return { law, clock, told, keeper, history, watches, put, watch, endIteration }
 }
 
 test('watches take no more of the heap than is counted', () => {
-  const { watches, watch, endTurn } = setUp()
+  const { watches, watch, endIteration } = setUp()
   const before = memoryInUse().heapUsed
   for (const citizen of ['a', 'b']) watch(10_000, (id) => ({ key: [citizen, 'watched', id].join('/') }))
-  endTurn()
+  endIteration()
   expect((memoryInUse().heapUsed - before) / watches.bytes).toBeLessThan(1.15)
   expect(watches.bytes).toBeLessThan(8 * MIB)
 })
 
 test('watches are refused once they take 32 MiB, until some end', () => {
-  const { watches, watch, endTurn } = setUp()
+  const { watches, watch, endIteration } = setUp()
   const topic = { key: 'ж'.repeat(372) }
   const [first] = [1, 2, 3, 4].map(() => watch(10_000, () => topic))
-  expect(endTurn()).toEqual({ state: 32_768, OVERLOADED: 40_000 - 32_768 })
+  expect(endIteration()).toEqual({ state: 32_768, OVERLOADED: 40_000 - 32_768 })
   if (first !== undefined) watches.watcherGone(first)
   watch(10_000, () => topic)
-  expect(endTurn()).toEqual({ state: 10_000 })
+  expect(endIteration()).toEqual({ state: 10_000 })
 })
 
-test('a turn makes 512 KiB of states, and the other watches get theirs later', () => {
-  const { put, watch, endTurn } = setUp()
+test('an iteration makes 512 KiB of states, and the other watches get theirs later', () => {
+  const { put, watch, endIteration } = setUp()
   put('k', LARGE.slice(0, 200_000))
   watch(30, () => ({ key: 'k' }))
-  expect([endTurn(true), endTurn(), endTurn()]).toEqual([{ state: 3 }, { state: 27 }, {}])
+  expect([endIteration(true), endIteration(), endIteration()]).toEqual([{ state: 3 }, { state: 27 }, {}])
 })
 
-test('a turn takes 2 ms for states, and the next ones make the others', () => {
-  const { clock, keeper, watch, endTurn } = setUp()
+test('an iteration takes 2 ms for states, and the next ones make the others', () => {
+  const { clock, keeper, watch, endIteration } = setUp()
   const { inquire } = keeper
   let spentMs = 0
   const now = clock.now.bind(clock)
@@ -121,25 +121,25 @@ test('a turn takes 2 ms for states, and the next ones make the others', () => {
     return inquire(question)
   }
   watch(7, () => ({ key: 'k' }))
-  expect(endTurn(true)).toEqual({ state: 3 })
-  expect(endTurn()).toEqual({ state: 4 })
+  expect(endIteration(true)).toEqual({ state: 3 })
+  expect(endIteration()).toEqual({ state: 4 })
 })
 
-test('a turn makes 16 MiB of events, and watches that miss one share a reading of the history', () => {
-  const { told, history, put, watch, endTurn } = setUp()
+test('an iteration makes 16 MiB of events, and watches that miss one share a reading of the history', () => {
+  const { told, history, put, watch, endIteration } = setUp()
   watch(10_000, () => ({ key: 'k' }))
-  endTurn()
+  endIteration()
   for (let i = 0; i < 30; i++) put('k', 'v')
   const event = told.get('event') ?? 0
   expect(Math.round(event / 10_000)).toBe(26)
-  expect(endTurn()).toEqual({ event: 300_000 })
+  expect(endIteration()).toEqual({ event: 300_000 })
   expect(history.reads).toBeLessThanOrEqual(2)
   put('k', LARGE)
-  expect(endTurn()).toEqual({ event: 10_000 })
+  expect(endIteration()).toEqual({ event: 10_000 })
 })
 
 test('beside a full store, watches leave less for the states of lists', () => {
-  const { law, keeper, watches, put, watch, endTurn } = setUp()
+  const { law, keeper, watches, put, watch, endIteration } = setUp()
   const page = listQuestion({ limit: 1, keys: true })
   for (let i = 0; i < 134; i++) put(`${i}`, LARGE)
   const overwritesUntilGone = () => {
@@ -151,37 +151,37 @@ test('beside a full store, watches leave less for the states of lists', () => {
   }
   expect(overwritesUntilGone()).toBe(34)
   for (let i = 0; i < 4; i++) watch(10_000, () => ({ key: 'k'.repeat(1_000) }))
-  endTurn()
+  endIteration()
   expect(overwritesUntilGone()).toBe(17)
 })
 
 test('a watch is sent nothing beyond its room, until it asks for more', () => {
-  const { watches, put, watch, endTurn } = setUp()
+  const { watches, put, watch, endIteration } = setUp()
   const watcher = watch(1, () => ({ key: 'k' }), { room: 1_500_000 })
-  endTurn()
+  endIteration()
   for (let i = 0; i < 5; i++) put('k', LARGE)
-  expect(endTurn()).toEqual({ event: 2 })
+  expect(endIteration()).toEqual({ event: 2 })
   expect(watches.standingOf(watcher)).toBe('served')
   watches.more(watcher, { type: 'more', id: 0, room: 4_000_000 })
-  expect(endTurn()).toEqual({ event: 3 })
+  expect(endIteration()).toEqual({ event: 3 })
   expect(watches.behindCount).toBe(0)
 })
 
 test('beyond the limit, clients that are far behind are sent to another priest, and a mirror takes the state', () => {
-  const { history, put, watch, endTurn } = setUp()
+  const { history, put, watch, endIteration } = setUp()
   put('k', 'v')
   history.backlogBytes = 5 * MIB
   for (let i = 0; i <= FAR_CITIZENS_MAX; i++) watch(1, () => ({ key: 'k' }), { after: 0, room: 0 })
   watch(1, () => ({ key: 'k' }), { after: 0 })
-  expect(endTurn()).toEqual({ watching: FAR_CITIZENS_MAX, OVERLOADED: 1, state: 1 })
+  expect(endIteration()).toEqual({ watching: FAR_CITIZENS_MAX, OVERLOADED: 1, state: 1 })
 })
 
 test('if the disk gives no changes, a watch is sent to another priest, and a mirror takes the state', () => {
-  const { clock, history, put, watch, endTurn } = setUp()
+  const { clock, history, put, watch, endIteration } = setUp()
   put('k', 'v')
   history.read = () => {}
   for (const more of [{ after: 0, room: 1_000 }, { after: 0 }]) watch(1, () => ({ key: 'k' }), more)
-  expect(endTurn()).toEqual({ watching: 2 })
+  expect(endIteration()).toEqual({ watching: 2 })
   clock.advance(2_001)
-  expect(endTurn()).toEqual({ BEHIND: 1, state: 1 })
+  expect(endIteration()).toEqual({ BEHIND: 1, state: 1 })
 })

@@ -18,14 +18,14 @@ const begin = (from: number, decrees: readonly Uint8Array[], upTo = 0): Message 
 test('nothing is written without the option', () => {
   const bench = new Bench()
   bench.hear(begin(1, [PUT]))
-  bench.turn()
+  bench.iteration()
   expect(bench.book).toEqual([])
 })
 
 test('received messages are written before what follows from them, sent messages once they are durable', () => {
   const bench = new Bench({ book: 'whole' })
   bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 0 })
-  bench.turn()
+  bench.iteration()
   // The promise is not durable yet.
   expect(bench.bookLines()).toEqual([
     {
@@ -49,12 +49,12 @@ test('received messages are written before what follows from them, sent messages
     line(2, 'received', 'NextBallot', { after: 0 }),
   ])
   bench.sync()
-  bench.turn()
+  bench.iteration()
   expect(bench.bookLines()).toEqual([
     line(3, 'sent', 'LastVote', { after: 0, passedTo: 0, range: [1, null], votes: [], passed: [] }),
   ])
   bench.hear(begin(1, [PUT, new Uint8Array(0)]))
-  bench.turn()
+  bench.iteration()
   expect(bench.bookLines()).toEqual([
     line(4, 'received', 'BeginBallot', {
       quorum: ['alpha', 'beta'],
@@ -66,7 +66,7 @@ test('received messages are written before what follows from them, sent messages
   ])
   bench.hear(begin(3, [PUT], 2))
   bench.sync()
-  bench.turn()
+  bench.iteration()
   expect(bench.bookLines()).toEqual([
     line(5, 'received', 'BeginBallot', { quorum: ['alpha', 'beta'], decrees: [[3, PUT_JSON]] }),
     // The "passed up to" of the same message.
@@ -92,13 +92,13 @@ test('received messages are written before what follows from them, sent messages
   ])
 })
 
-test('a sent message is in the book before the messenger has it, and each turn writes once', () => {
+test('a sent message is in the book before the messenger has it, and each iteration writes once', () => {
   const bench = new Bench({ book: 'whole' })
   bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 0 })
   bench.hear(begin(1, [PUT]))
-  bench.turn()
+  bench.iteration()
   bench.sync()
-  bench.turn()
+  bench.iteration()
   const written = bench.taken().filter((word) => word === 'book' || word === 'flush')
   expect(written).toEqual(['book', 'flush', 'book', 'flush'])
 })
@@ -107,15 +107,15 @@ test('a received message is in the book before the ledger has what follows from 
   const bench = new Bench({ book: 'whole' })
   const writes = writesOf(bench)
   bench.hear(begin(1, [PUT]))
-  bench.turn()
+  bench.iteration()
   expect(writes()[0]).toBe('book')
   bench.sync()
-  bench.turn()
+  bench.iteration()
   bench.taken()
   // The decree is in the ledger already.
   bench.hear({ type: 'Success', ballot: BALLOT, upTo: 1 })
   bench.hear({ type: 'Voted', ballot: BALLOT, from: 1, to: 1 })
-  bench.turn()
+  bench.iteration()
   const words = bench.taken()
   expect(words.indexOf('book')).toBeGreaterThan(words.indexOf('flush'))
   expect(words.at(-1)).toBe('book')
@@ -129,22 +129,22 @@ test('a received message is in the book before the ledger has what follows from 
   ])
 })
 
-test('a BeginBallot of the promised ballot is written behind the vote, while the ledger syncs, in the same turn', () => {
+test('a BeginBallot of the promised ballot is written behind the vote, while the ledger syncs, in the same iteration', () => {
   const bench = new Bench({ book: 'whole' })
   const writes = writesOf(bench)
   bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 0 })
-  bench.turn()
+  bench.iteration()
   bench.sync()
-  bench.turn()
+  bench.iteration()
   writes()
   bench.hear(begin(1, [PUT]))
-  bench.turn()
+  bench.iteration()
   expect(writes()).toEqual(['ledger', 'book'])
   // A vote that is sent is written first, with all that was received before it.
   bench.hear(begin(2, [PUT], 1))
   bench.sync()
   writes()
-  bench.turn()
+  bench.iteration()
   expect(writes()[0]).toBe('book')
 })
 
@@ -154,7 +154,7 @@ test('a vote that changes nothing waits for the next write, at the latest for a 
   const vote: Message = { type: 'Voted', ballot: bench.core.lastTried ?? BALLOT, from: 1, to: 1 }
   bench.bookLines()
   bench.hear(vote)
-  bench.turn()
+  bench.iteration()
   expect(bench.bookLines()).toEqual([])
   bench.sleep()
   expect(bench.bookLines()).toMatchObject([{ type: 'Voted', numbers: [1, 1] }])
@@ -165,7 +165,7 @@ test('a "passed up to" that says nothing new has no line', () => {
   bench.hear(begin(1, [PUT]))
   bench.hear({ type: 'Beat', ballot: BALLOT, beat: 1, majority: true, upTo: 1, batch: 0 })
   bench.hear({ type: 'Beat', ballot: BALLOT, beat: 2, majority: true, upTo: 1, batch: 0 })
-  bench.turn()
+  bench.iteration()
   expect(bench.bookLines().map(({ type }) => type)).toEqual(['Entered', 'BeginBallot', 'Success'])
 })
 
@@ -197,9 +197,9 @@ test('a priest goes on without a book that cannot be written', () => {
   const bench = new Bench({ book: 'whole' })
   bench.breakBook()
   bench.hear(begin(1, [PUT]))
-  bench.turn()
+  bench.iteration()
   bench.sync()
-  bench.turn()
+  bench.iteration()
   expect(bench.said.map(({ type }) => type)).toContain('Voted')
   expect(bench.bookErrors).toEqual(['no space'])
 })
@@ -221,17 +221,17 @@ function line(seq: number, dir: 'sent' | 'received', type: string, more: object)
 }
 
 describe('the end of a book', () => {
-  test('a loop that is stopped within a turn writes nothing more, to the ledger or the book', () => {
+  test('a loop that is stopped within an iteration writes nothing more, to the ledger or the book', () => {
     const bench = new Bench({ book: 'whole' })
     const { loop, ledger } = bench
-    bench.onTurnEnds = () => {
+    bench.onIterationEnds = () => {
       loop.stop()
       bench.messagebook?.close()
       loop.step({ type: 'Received', from: BETA, message: begin(1, [PUT]) })
     }
     const given = ledger.append([])
     bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 0 })
-    bench.turn()
+    bench.iteration()
     // The promise.
     expect(ledger.append([]) - given).toBe(1)
     expect(bench.book.map((one) => JSON.parse(one).type)).toEqual(['Entered', 'NextBallot'])

@@ -237,7 +237,7 @@ test('when all citizens together have 128 MiB of unread replies, those with the 
   expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toEqual(citizens.slice(50, 52))
 })
 
-test('replies to very many citizens leave in several turns, so that heartbeats get through', () => {
+test('replies to very many citizens leave in several iterations, so that heartbeats get through', () => {
   const clock = new ManualClock()
   const { door } = openDoor(undefined, clock)
   const served = new Set<SlowCitizen>()
@@ -318,7 +318,7 @@ test('citizens are sent their replies in the order in which they got the first, 
   }
 })
 
-test('however many ask for the status in a turn, it is made once', () => {
+test('however many ask for the status in an iteration, it is made once', () => {
   let made = 0
   const { door } = openDoor(() => {
     made += 1
@@ -330,9 +330,9 @@ test('however many ask for the status in a turn, it is made once', () => {
     citizen.onFrame(HELLO)
   }
   const requests = Array.from({ length: 4_096 }, (_, id) => ({ type: 'status' as const, id }))
-  for (const turns of [1, 2]) {
+  for (const iterations of [1, 2]) {
     for (const citizen of citizens) citizen.onFrame(Buffer.concat(encodeRequests(requests)))
-    expect(made).toBe(turns)
+    expect(made).toBe(iterations)
     door.flush()
   }
 })

@@ -57,7 +57,7 @@ test('welcome says who is there; another parliament, or no version in common, cl
   expect(later.closed).toMatchObject({ code: CLOSE.VERSION })
 })
 
-test('requests of a single citizen are handled at once; those of several citizens wait for the end of the turn and share it', async () => {
+test('requests of a single citizen are handled at once; those of several citizens wait for the end of the iteration and share it', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president } = island
   const alone = island.greeting(president.name)
@@ -66,14 +66,14 @@ test('requests of a single citizen are handled at once; those of several citizen
     ({ type: 'petition', session, seq, acked: 0, left: 1_000, body: new Uint8Array([1]) }) as const
   const waited = { ...president.waitedFor }
   await alone.reply(alone.ask(petition(1)))
-  expect(president.waitedFor.turns).toBe(waited.turns)
+  expect(president.waitedFor.iterations).toBe(waited.iterations)
   expect(president.waitedFor.calls).toBeGreaterThan(waited.calls)
   island.greeting(president.name)
   await island.pass(5)
   const shared = { ...president.waitedFor }
   await alone.reply(alone.ask(petition(2)))
   expect(president.waitedFor.calls).toBe(shared.calls)
-  expect(president.waitedFor.turns).toBeGreaterThan(shared.turns)
+  expect(president.waitedFor.iterations).toBeGreaterThan(shared.iterations)
 })
 
 test('a priest without a parliament says so', async () => {
@@ -219,14 +219,14 @@ test('a forwarded part that cannot be read closes that connection, and nothing e
   expect(await citizen.session()).toBeGreaterThan(0)
 })
 
-test('when a priest fails, the replies of that turn are not sent, and the connections end', async () => {
+test('when a priest fails, the replies of that iteration are not sent, and the connections end', async () => {
   const island = await Island.founded('alpha')
   const alpha = island.host('alpha')
   const citizens = [island.citizen('alpha'), island.citizen('alpha')]
   for (const citizen of citizens) citizen.hello()
   await island.pass(5)
   const before = citizens.map(({ replies }) => replies.length)
-  // Both are answered in the same turn, and the law breaks at the second of them.
+  // Both are answered in the same iteration, and the law breaks at the second of them.
   const inquire = jest.spyOn(LawExecutor.prototype, 'inquire')
   inquire.mockReturnValueOnce({ kind: 'answered', number: 1, bytes: new Uint8Array([1]) })
   inquire.mockImplementationOnce(() => {

@@ -26,13 +26,13 @@ function setUp() {
   return { bench, ask, pass, answer }
 }
 
-test('they begin no turn, and share one frame to the president that leaves after they have arrived', () => {
+test('they begin no iteration, and share one frame to the president that leaves after they have arrived', () => {
   const { bench, ask, pass, answer } = setUp()
   for (const id of [1, 2, 3]) {
     ask(id)
     pass(10)
   }
-  expect([bench.turnsAskedFor, bench.carried]).toEqual([0, []])
+  expect([bench.iterationsAskedFor, bench.carried]).toEqual([0, []])
   pass(20)
   ask(4)
   answer(0)

@@ -81,9 +81,9 @@ export class Bench {
   buffered = 0
   isSyncing = false
   hasSwept = true
-  turnsAskedFor = 0
+  iterationsAskedFor = 0
   readonly scheduler = new Scheduler(this.clock, () => {
-    this.turnsAskedFor += 1
+    this.iterationsAskedFor += 1
   })
   delays = 0
   readonly events: Event[] = []
@@ -140,7 +140,7 @@ export class Bench {
         isLawBehind: false,
         post: () => {},
         schedule: () => {
-          this.turnsAskedFor += 1
+          this.iterationsAskedFor += 1
         },
         step: (event) => {
           this.events.push(event)
@@ -165,20 +165,20 @@ export class Bench {
     this.executor.apply(1, encodeEnvelope({ kind: 'raise', level: LATEST_LEVEL }))
   }
 
-  endTurn(): void {
+  endIteration(): void {
     this.requestTable.dispatch()
     this.scheduler.serve()
   }
 
-  /** Ends a turn in which this priest presides. */
+  /** Ends an iteration in which this priest presides. */
   presidesNow(): void {
     this.core.presides = true
-    this.endTurn()
+    this.endIteration()
   }
 
   hearsNow(president: Name): void {
     this.core.presidentName = president
-    this.endTurn()
+    this.endIteration()
   }
 
   pass(ms: number): void {

@@ -107,17 +107,17 @@ test('a petition that the core did not propose waits for the next president; one
   expect(bench.citizen.replies).toHaveLength(1)
 })
 
-test('a request that the core turns down waits for the next turn without asking for one', () => {
+test('a request that the core turns down waits for the next iteration without asking for one', () => {
   const bench = new Bench()
   bench.onStep = (event) => {
     if (event.type === 'Inquiry') for (const tag of event.tags) bench.requestTable.failed(tag, 'unproposed')
   }
   bench.ask(inquiry(1))
-  bench.turnsAskedFor = 0
+  bench.iterationsAskedFor = 0
   bench.presidesNow()
   bench.presidesNow()
   expect(bench.events).toHaveLength(2)
-  expect(bench.turnsAskedFor).toBe(0)
+  expect(bench.iterationsAskedFor).toBe(0)
 })
 
 test("a request is forwarded with a tenth less time than is left and a tag of this priest, and answered with the citizen's id", () => {
@@ -142,10 +142,10 @@ test("a request is forwarded with a tenth less time than is left and a tag of th
   expect(bench.citizen.told).toEqual(['77 answer as of 9'])
 })
 
-test('a later page of a list leaves for the priest that keeps its state in a turn of its own', () => {
+test('a later page of a list leaves for the priest that keeps its state in an iteration of its own', () => {
   const bench = new Bench()
   bench.ask({ ...inquiry(1), copy: { decree: 7, by: BETA } })
-  expect(bench.turnsAskedFor).toBe(1)
+  expect(bench.iterationsAskedFor).toBe(1)
   bench.requestTable.dispatch()
   expect(bench.carried).toMatchObject([{ to: 'beta', requests: [{ type: 'inquiry' }] }])
 })
@@ -201,7 +201,7 @@ test('many and large requests are forwarded in parts that the other side can rea
   for (let id = 1; id <= 5_000; id++) bench.ask(petition(id))
   for (let id = 1; id <= 30; id++) bench.ask(petition(id, 1_000_000), new TestRequester())
   bench.hearsNow(BETA)
-  for (let turn = 1; turn < 40; turn++) bench.requestTable.dispatch()
+  for (let iteration = 1; iteration < 40; iteration++) bench.requestTable.dispatch()
   expect(bench.carried.flatMap(({ requests }) => requests)).toHaveLength(5_030)
   for (const { requests } of bench.carried) {
     expect(requests.reduce((sum, asked) => sum + ('body' in asked ? asked.body.length : 0), 0)).toBeLessThan(8_000_000)
@@ -260,7 +260,7 @@ test('on full disks, where nothing is swept, a refused write with a TTL does not
   expect(bench.tags).toHaveLength(1)
 })
 
-test('local: an answer from the law at the end of the turn, or BEHIND if the citizen has seen more', () => {
+test('local: an answer from the law at the end of the iteration, or BEHIND if the citizen has seen more', () => {
   const bench = new Bench()
   bench.rule(1)
   bench.ask(inquiry(1, 'local', 1))
@@ -330,23 +330,23 @@ test('petitions that arrive while a batch is under way are proposed together aft
   expect(bench.events.slice(2)).toMatchObject([{ type: 'Petition', petitions: [{}, {}] }])
 })
 
-test('petitions that wait for a batch get a turn after four ms, even if nothing else happens', () => {
+test('petitions that wait for a batch get an iteration after four ms, even if nothing else happens', () => {
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
   bench.requestTable.writes.proposed(1, 1)
   bench.ask(session(2))
   bench.requestTable.dispatch()
-  const { turnsAskedFor } = bench
+  const { iterationsAskedFor } = bench
   bench.clock.advance(3)
-  expect(bench.turnsAskedFor).toBe(turnsAskedFor)
+  expect(bench.iterationsAskedFor).toBe(iterationsAskedFor)
   bench.clock.advance(1)
-  expect(bench.turnsAskedFor).toBe(turnsAskedFor + 1)
+  expect(bench.iterationsAskedFor).toBe(iterationsAskedFor + 1)
   bench.requestTable.dispatch()
   expect(bench.tags).toEqual([1, 2])
 })
 
-test('after the end the request table asks for no more turns', () => {
+test('after the end the request table asks for no more iterations', () => {
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
@@ -354,12 +354,12 @@ test('after the end the request table asks for no more turns', () => {
   bench.ask(session(2))
   bench.requestTable.dispatch()
   bench.requestTable.end()
-  const { turnsAskedFor } = bench
+  const { iterationsAskedFor } = bench
   bench.clock.advance(10_000)
-  expect(bench.turnsAskedFor).toBe(turnsAskedFor)
+  expect(bench.iterationsAskedFor).toBe(iterationsAskedFor)
 })
 
-test('the four ms count from the last proposal, not from a turn in which there was no room', () => {
+test('the four ms count from the last proposal, not from an iteration in which there was no room', () => {
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
@@ -437,7 +437,7 @@ test('forwarded requests do not delay votes and heartbeats by more than 256 KiB,
   bench.requestTable.dispatch()
   expect(handed()).toBe(5)
   bench.buffered = 0
-  for (let turn = 1; turn < 4; turn++) bench.requestTable.dispatch()
+  for (let iteration = 1; iteration < 4; iteration++) bench.requestTable.dispatch()
   expect(handed()).toBe(12)
 })
 
@@ -517,7 +517,7 @@ test.each([
   bench.requestTable.writes.proposed(1, 4)
   bench.pass(1_000)
   bench.ask({ ...petition(1), id: 2 })
-  bench.endTurn()
+  bench.endIteration()
   expect(bench.petitions).toHaveLength(1)
   const decree = whose === 'another' ? Uint8Array.of(9) : bench.petitions[0]?.decree.slice()
   bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, decree)
@@ -534,7 +534,7 @@ test('a petition that names the session of another owner does not get the answer
   bench.requestTable.writes.proposed(1, 4)
   bench.pass(1_000)
   askAs('shop', 2)
-  bench.endTurn()
+  bench.endIteration()
   bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, bench.petitions[0]?.decree)
   expect([bench.citizen.told, bench.petitions.length]).toEqual([['1 OUTCOME_UNKNOWN unknown'], 2])
 })
@@ -668,7 +668,7 @@ test('the later pages of the list of locks tell for how long they are held, as t
   expect([first, second].map(({ places }) => places[0]?.[6])).toEqual([7_000, 7_000])
 })
 
-test('the inquiries of a turn go to the core in one step, so that they share a round', () => {
+test('the inquiries of an iteration go to the core in one step, so that they share a round', () => {
   const bench = new Bench()
   for (const id of [1, 2, 3]) bench.ask(inquiry(id))
   bench.presidesNow()

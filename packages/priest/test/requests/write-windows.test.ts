@@ -16,9 +16,9 @@ describe.each(['the president', 'a follower'])('at %s', (role) => {
     /** @returns how many writes are under way afterwards */
     const write = (count: number, citizen = bench.citizen, bytes = BYTES) => {
       for (let i = 0; i < count; i++) bench.ask({ ...petition(++asked, bytes), left: 60_000 }, citizen)
-      for (let turn = 0; turn < 3; turn++) {
-        bench.endTurn()
-        bench.clock.advance(5 * turn)
+      for (let iteration = 0; iteration < 3; iteration++) {
+        bench.endIteration()
+        bench.clock.advance(5 * iteration)
       }
       return tags().length - passed
     }
@@ -32,7 +32,7 @@ describe.each(['the president', 'a follower'])('at %s', (role) => {
       }
     }
     bench.ask(petition(++asked))
-    bench.endTurn()
+    bench.endIteration()
     bench.clock.advance(firstMs)
     pass(1)
     return { bench, write, pass }

@@ -256,7 +256,7 @@ test.each([false, true])('an old copy that is noticed early never votes (restart
   expect(logged(follower, 'ledger')).toEqual([expect.stringContaining(`${president.name} remembers`)])
 })
 
-test('an old copy never votes if its ledger is reopened in the turn of the handshake that exposes it', async () => {
+test('an old copy never votes if its ledger is reopened in the iteration of the handshake that exposes it', async () => {
   const island = await foundedWithSmallWindow()
   const { president, follower } = island
   const writer = await Writer.at(island, president)

@@ -6,8 +6,8 @@ import { OwnDecrees } from '../../src/own-decrees.ts'
 import { LeaseKeeper, type LeasesOfLaw } from '../../src/store/lease-keeper.ts'
 
 const TTL_MS = 2_000
-/** How often turns end at most, as long as the process runs. */
-const TURN_MS = 50
+/** How often iterations end at most, as long as the process runs. */
+const ITERATION_MS = 50
 
 const ballot = (round: number): Ballot => ({ round, by: { name: nameOf('alpha'), incarnation: 1 } })
 /** The same in a decree. */
@@ -59,20 +59,20 @@ class Bench {
   /** One in which the ballot is named. */
   static named(...leases: number[]): Bench {
     const bench = new Bench(...leases)
-    bench.turn()
+    bench.iteration()
     bench.passes()
     return bench
   }
 
-  turn(): void {
+  iteration(): void {
     this.keeper.advance()
   }
 
-  /** Lets time pass while turns end. */
+  /** Lets time pass while iterations end. */
   run(ms: number): void {
-    for (let left = ms; left > 0; left -= TURN_MS) {
-      this.clock.advance(Math.min(left, TURN_MS))
-      this.turn()
+    for (let left = ms; left > 0; left -= ITERATION_MS) {
+      this.clock.advance(Math.min(left, ITERATION_MS))
+      this.iteration()
     }
   }
 
@@ -102,13 +102,13 @@ test('nothing is proposed while there is no lease, nor by a priest that does not
 test('a ballot is named before anything is renewed, and only once', () => {
   const bench = new Bench(7)
   expect(bench.keeper.renew([7])).toBe(false)
-  bench.turn()
-  bench.turn()
+  bench.iteration()
+  bench.iteration()
   expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(1) }])
   expect(bench.keeper.renew([7])).toBe(false)
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
-  bench.turn()
+  bench.iteration()
   expect(bench.proposed).toEqual([])
 })
 
@@ -116,9 +116,9 @@ test('leases end when their TTL is over since they were renewed, many with one d
   const bench = Bench.named(7, 8, 9)
   bench.run(TTL_MS / 2)
   bench.keeper.renew([8])
-  bench.run(TTL_MS / 2 - TURN_MS)
+  bench.run(TTL_MS / 2 - ITERATION_MS)
   expect(bench.proposed).toEqual([])
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(1), leases: [7, 9] }])
   bench.passes()
   bench.run(TTL_MS / 2)
@@ -131,20 +131,20 @@ test('a lease that begins later has its own TTL', () => {
   const bench = Bench.named(7)
   bench.run(TTL_MS / 2)
   bench.leases.ttls.set(8, TTL_MS)
-  bench.turn()
+  bench.iteration()
   bench.run(TTL_MS / 2)
   expect(bench.passes()).toEqual([7])
-  bench.run(TTL_MS / 2 - TURN_MS)
+  bench.run(TTL_MS / 2 - ITERATION_MS)
   expect(bench.proposed).toEqual([])
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.passes()).toEqual([8])
 })
 
 test('while the end of a lease is under way, its renewals wait for the outcome', () => {
   const bench = Bench.named(7, 8)
-  bench.run(TTL_MS - TURN_MS)
+  bench.run(TTL_MS - ITERATION_MS)
   bench.keeper.renew([8])
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.proposed).toMatchObject([{ leases: [7] }])
   expect(bench.keeper.renew([7])).toBe(false)
   expect(bench.keeper.renew([8, 7])).toBe(false)
@@ -164,11 +164,11 @@ test('a renewal of leases that have ended waits for nothing', () => {
 test('a lease that the law has not come to is not renewed before the ballot is named', () => {
   const bench = new Bench()
   bench.law.number = 6
-  bench.turn()
+  bench.iteration()
   expect(bench.keeper.renew([7])).toBe(false)
   bench.law.number = 7
   bench.leases.ttls.set(7, TTL_MS)
-  bench.turn()
+  bench.iteration()
   expect(bench.keeper.renew([7])).toBe(false)
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
@@ -185,13 +185,13 @@ test('what is left of leases that have ended is removed decree by decree', () =>
   const bench = Bench.named(7)
   bench.leases.isUnfinished = true
   for (let i = 0; i < 3; i++) {
-    bench.turn()
-    bench.turn()
+    bench.iteration()
+    bench.iteration()
     expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(1), leases: [] }])
     bench.passes()
   }
   bench.leases.isUnfinished = false
-  bench.turn()
+  bench.iteration()
   expect(bench.proposed).toEqual([])
 })
 
@@ -199,7 +199,7 @@ test(`one decree ends ${EXPIRED_MAX} leases at most, and the next one the others
   const bench = Bench.named(...Array.from({ length: EXPIRED_MAX + 5 }, (_, i) => i + 1))
   bench.run(TTL_MS)
   expect(bench.passes()).toHaveLength(EXPIRED_MAX)
-  bench.turn()
+  bench.iteration()
   expect(bench.passes()).toHaveLength(5)
 })
 
@@ -209,21 +209,21 @@ test('a decree that found no room is proposed again', () => {
   bench.run(TTL_MS)
   expect(bench.proposed).toEqual([])
   bench.core.petitionRoom = 1
-  bench.turn()
+  bench.iteration()
   expect(bench.passes()).toEqual([7])
 })
 
 test('each ballot names itself, and gives each lease its whole TTL again', () => {
   const bench = Bench.named(7)
-  bench.run(TTL_MS - TURN_MS)
+  bench.run(TTL_MS - ITERATION_MS)
   bench.core.presidingBallot = ballot(3)
   expect(bench.keeper.renew([7])).toBe(false)
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(3) }])
   bench.passes()
-  bench.run(TTL_MS - TURN_MS)
+  bench.run(TTL_MS - ITERATION_MS)
   expect(bench.proposed).toEqual([])
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(3), leases: [7] }])
 })
 
@@ -233,7 +233,7 @@ test('an end that an earlier ballot has proposed holds no renewal up', () => {
   expect(bench.proposed).toMatchObject([{ kind: 'expire' }])
   bench.proposed = []
   bench.core.presidingBallot = ballot(3)
-  bench.turn()
+  bench.iteration()
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
 })
@@ -241,11 +241,11 @@ test('an end that an earlier ballot has proposed holds no renewal up', () => {
 test('a lease that only the rebuilt law knows ends too', () => {
   const bench = Bench.named(8)
   bench.law.verdict = verdictOn({ ...NO_TROUBLE, isRebuilding: true })
-  bench.turn()
+  bench.iteration()
   bench.leases.ttls.clear()
   for (const lease of [7, 8]) bench.leases.ttls.set(lease, TTL_MS)
   bench.law.verdict = verdictOn(NO_TROUBLE)
-  bench.run(TTL_MS + TURN_MS)
+  bench.run(TTL_MS + ITERATION_MS)
   expect(bench.passes()).toEqual([7, 8])
 })
 
@@ -257,9 +257,9 @@ describe('no lease ends early', () => {
     bench.run(TTL_MS / 2)
     expect(bench.proposed).toEqual([])
     expect(bench.keeper.renew([7])).toBe(true)
-    bench.run(TTL_MS - TURN_MS)
+    bench.run(TTL_MS - ITERATION_MS)
     expect(bench.proposed).toEqual([])
-    bench.run(TURN_MS)
+    bench.run(ITERATION_MS)
     expect(bench.passes()).toEqual([7])
   })
 
@@ -279,15 +279,15 @@ describe('no lease ends early', () => {
 
 test('a president whose ballot is below one that the law has named renews nothing, and goes above it', () => {
   const bench = new Bench(7)
-  bench.turn()
+  bench.iteration()
   // A decree of the earlier roll was still on its way to the law.
   bench.law.namedBallot = ballot(5)
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(false)
-  bench.turn()
+  bench.iteration()
   expect([bench.above, bench.proposed]).toEqual([[ballot(5)], []])
   bench.core.presidingBallot = ballot(6)
-  bench.turn()
+  bench.iteration()
   expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(6) }])
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
@@ -295,7 +295,7 @@ test('a president whose ballot is below one that the law has named renews nothin
 
 test('a ballot is not named if another decree has passed in place of the one that names it', () => {
   const bench = new Bench(7)
-  bench.turn()
+  bench.iteration()
   bench.proposed = []
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(false)
@@ -305,8 +305,8 @@ test('a TTL counts from when the ballot is named, since a president of a new rol
   const bench = new Bench(7)
   bench.run(TTL_MS / 2)
   bench.passes()
-  bench.run(TTL_MS - TURN_MS)
+  bench.run(TTL_MS - ITERATION_MS)
   expect(bench.proposed).toEqual([])
-  bench.run(TURN_MS)
+  bench.run(ITERATION_MS)
   expect(bench.passes()).toEqual([7])
 })

@@ -192,7 +192,7 @@ export function drawPriest(name: string, chance: Chance): PriestPlan {
   return {
     name,
     clockRate: chance.between(...CLOCK_RATES),
-    turnMs: chance.happens(0.3) ? chance.logBetween(0.01, 2) : 0,
+    iterationMs: chance.happens(0.3) ? chance.logBetween(0.01, 2) : 0,
     processor: null,
     disk: {
       syncMs: disk.logBetween(0.1, 16),

@@ -101,7 +101,7 @@ export interface PriestPlan {
   /** The priest's clock speed relative to virtual time. */
   readonly clockRate: number
   /** The duration of one event loop iteration. */
-  readonly turnMs: number
+  readonly iterationMs: number
   /** Null if processing takes no time. */
   readonly processor: ProcessorPlan | null
   readonly disk: DiskPlan

@@ -31,7 +31,7 @@ export class SimulatedProcess {
   private pace: { readonly rate: number; readonly since: number; readonly shown: number }
   /** For each timer that has not fired, a function that schedules it again for the current `pace`. */
   private readonly timers = new Set<() => void>()
-  private readonly turnMs: number
+  private readonly iterationMs: number
   private state: 'running' | 'paused' | 'dead' = 'running'
   /** Calls queued while the process is paused or busy. */
   private waiting: (() => void)[] = []
@@ -45,14 +45,14 @@ export class SimulatedProcess {
 
   /**
    * @param rate the clock's speed relative to virtual time
-   * @param turnMs virtual milliseconds from a call to the end of that event loop iteration
+   * @param iterationMs virtual milliseconds from a call to the end of that event loop iteration
    * @param processor null if processing takes no time
    */
-  constructor(scheduler: Timers, rate: number, turnMs: number, processor: ProcessorPlan | null = null) {
+  constructor(scheduler: Timers, rate: number, iterationMs: number, processor: ProcessorPlan | null = null) {
     this.scheduler = scheduler
     this.usualRate = rate
     this.pace = { rate, since: 0, shown: 0 }
-    this.turnMs = turnMs
+    this.iterationMs = iterationMs
     this.processor = processor && new Processor(processor)
   }
 
@@ -97,8 +97,8 @@ export class SimulatedProcess {
     for (const reschedule of this.timers) reschedule()
   }
 
-  readonly endOfTurn = (call: () => void): void => {
-    this.scheduler.after(this.turnMs, () => this.run(call))
+  readonly endOfIteration = (call: () => void): void => {
+    this.scheduler.after(this.iterationMs, () => this.run(call))
   }
 
   get isAlive(): boolean {

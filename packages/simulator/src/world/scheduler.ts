@@ -13,7 +13,7 @@ interface Action {
  * This exceeds the longest promise chain from a frame's arrival to a citizen's reaction. A longer chain would finish
  * later but reproducibly, since microtasks run in order.
  */
-const MICROTASK_TURNS = 8
+const MICROTASK_ROUNDS = 8
 
 /** A run with more actions than this is in an endless loop. */
 const ACTIONS_MAX = 20_000_000
@@ -85,7 +85,7 @@ export class Scheduler {
       this.trace.add(next.number)
       next.call()
       if (this.drain !== null) await this.drain()
-      else for (let turn = 0; turn < MICROTASK_TURNS; turn++) await null
+      else for (let iteration = 0; iteration < MICROTASK_ROUNDS; iteration++) await null
     }
     return true
   }

@@ -102,10 +102,10 @@ export class CatchingUp {
   private nextGiver(): Name | null {
     const president = this.presidentWatch.president()
     const otherPresident = president === this.context.me.name || president === this.lacking ? null : president
-    return (this.request === null ? (otherPresident ?? this.lastGiver) : null) ?? this.nextInTurn()
+    return (this.request === null ? (otherPresident ?? this.lastGiver) : null) ?? this.nextInRotation()
   }
 
-  private nextInTurn(): Name | null {
+  private nextInRotation(): Name | null {
     const { context } = this
     const possible = context.others().filter((name) => !this.lost.has(name))
     // Prefer connected priests: a priest that is far behind knows only old rolls, whose members may have been removed

@@ -98,7 +98,7 @@ export class Disturbances {
         return this.damage(anyone)
       case 'deliver':
       case 'repeat':
-        return this.deliverOutOfTurn(kind, run.world.priest(peer), anyone)
+        return this.deliverOutOfOrder(kind, run.world.priest(peer), anyone)
       default:
         run.act(kind, anyone.index, peer, chance.below(3))
         return this.probe(anyone)
@@ -147,7 +147,7 @@ export class Disturbances {
   /**
    * Delivers a message that is not the next one, or an old one. Rare types of message are chosen as often as others.
    */
-  private deliverOutOfTurn(kind: 'deliver' | 'repeat', from: Priest, to: Priest): void {
+  private deliverOutOfOrder(kind: 'deliver' | 'repeat', from: Priest, to: Priest): void {
     const { run, chance } = this
     const { letters, past } = run.world.link(from, to)
     const types = (kind === 'deliver' ? letters : past).map(({ message }) => message.type)

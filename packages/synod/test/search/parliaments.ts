@@ -43,7 +43,7 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
     lastResorts: chance.happens(0.1) ? 1 : 0,
     // A law that lags matters most when it has to tell the core of a new roll.
     hasSlowLaws: chance.happens(hasRollChanges ? 0.5 : 0.25),
-    hasLongTurns: chance.happens(0.25),
+    hasLongIterations: chance.happens(0.25),
     hasStepChecks,
   }
 }

@@ -13,7 +13,7 @@ const SETUP: Setup = {
   latestLevel: 1,
   lastResorts: 0,
   hasSlowLaws: false,
-  hasLongTurns: false,
+  hasLongIterations: false,
   hasStepChecks: true,
 }
 const [ALPHA, BETA, GAMMA] = [0, 1, 2]

@@ -26,8 +26,11 @@ export interface Setup {
   readonly lastResorts: number
   /** Whether passed decrees wait for the act `apply`. */
   readonly hasSlowLaws: boolean
-  /** Whether a priest handles messages that have already arrived before those to itself, as in one turn of its loop. */
-  readonly hasLongTurns: boolean
+  /**
+   * Whether a priest handles messages that have already arrived before those to itself, as in one iteration of its
+   * loop.
+   */
+  readonly hasLongIterations: boolean
   /** Whether the core checks its own invariants after each step. */
   readonly hasStepChecks: boolean
 }

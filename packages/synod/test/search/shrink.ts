@@ -4,7 +4,7 @@ import type { Schedule, Setup } from './schedule.ts'
 const SIMPLER_SETUPS: readonly Partial<Setup>[] = [
   { bounds: {} },
   { hasSlowLaws: false },
-  { hasLongTurns: false },
+  { hasLongIterations: false },
   { lastResorts: 0 },
   { firstLevel: 1, latestLevel: 1 },
   { pageDecrees: 100 },

@@ -126,10 +126,10 @@ export class World implements Surroundings {
     else if (kind === 'damage' || kind === 'decay') this.damage(priest, how, kind === 'damage')
     else if (kind === 'put back') this.putBack(priest, how)
     else {
-      if (kind !== 'deliver' || !this.isInSameTurn(peer, priest, act.type)) this.hearItself(priest)
+      if (kind !== 'deliver' || !this.isInSameIteration(peer, priest, act.type)) this.hearItself(priest)
       if (priest.isRunning) this.actWhileRunning(act, priest, peer)
     }
-    if (!this.setup.hasLongTurns) this.hearItself(priest)
+    if (!this.setup.hasLongIterations) this.hearItself(priest)
   }
 
   private actWhileRunning({ kind, how, type }: Act, priest: Priest, peer: Priest): void {
@@ -220,7 +220,7 @@ export class World implements Surroundings {
   }
 
   /** Whether the next message from `peer` was sent before the priest's oldest message to itself. */
-  private isInSameTurn(peer: Priest, priest: Priest, type: LetterType | undefined): boolean {
+  private isInSameIteration(peer: Priest, priest: Priest, type: LetterType | undefined): boolean {
     const [own] = this.link(priest, priest).letters
     const { letters } = this.link(peer, priest)
     return own !== undefined && letters.some((letter) => isOfType(letter, type) && letter.serial < own.serial)

@@ -14,7 +14,7 @@ import type { RatedList, UseReading } from '../../live/use-reading.ts'
 import { countOf, countText, oneLine } from '../../live/value-texts.ts'
 import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.ts'
 import { AccountsPanel } from './accounts.ts'
-import { pageTurns } from './list-view.ts'
+import { pageButtons } from './list-view.ts'
 import { link, noteRoute, type Route, runbookLink } from './route.ts'
 import { askToSlowClient } from './slow-down.ts'
 import { RATES, rateCells, warning } from './teams.ts'
@@ -133,10 +133,10 @@ export class ClientsView {
     this.accounts = new AccountsPanel(follower, use, onChange)
     this.use = use
     this.onChange = onChange
-    this.order.onchange = () => this.turnTo(0)
+    this.order.onchange = () => this.goTo(0)
     this.input.oninput = () => {
       noteRoute({ view: 'clients', prefix: this.prefix, team: this.team })
-      this.turnTo(0)
+      this.goTo(0)
     }
     const bar = html('div', { class: 'tools' }, html('label', { class: 'prefix' }, 'Find', this.input), this.order)
     byId('clients').replaceChildren(this.accounts.element, html('h2', {}, 'Clients'), bar, this.list)
@@ -150,7 +150,7 @@ export class ClientsView {
     this.team = team
     this.use.openings += 1
     this.input.value = prefix
-    this.turnTo(0)
+    this.goTo(0)
   }
 
   draw(): void {
@@ -176,7 +176,7 @@ export class ClientsView {
     const more = leftOut === 0 ? '' : ` At least ${countText(leftOut)} more, which are less busy, are left out.`
     const toggle = button(`${this.showsAll ? 'Hide' : 'Show'} consoles and ended commands (${bystanders.size})`, () => {
       this.showsAll = !this.showsAll
-      this.turnTo(0)
+      this.goTo(0)
     })
     return [
       rows.length === 0
@@ -186,11 +186,11 @@ export class ClientsView {
       remark(
         `${countOf(clients.length, 'client')} in all.${more} ${COUNTED} A client chooses its name, host and process id itself, and only its address and team are proven.`,
       ),
-      ...pageTurns(page, page < last, (to) => this.turnTo(to)),
+      ...pageButtons(page, page < last, (to) => this.goTo(to)),
     ]
   }
 
-  private turnTo(page: number): void {
+  private goTo(page: number): void {
     this.page = page
     this.onChange()
   }

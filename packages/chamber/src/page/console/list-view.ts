@@ -11,12 +11,16 @@ import { link, noteRoute, type Route } from './route.ts'
 const RETRY_MS = 2_000
 
 /** Returns the pagination buttons. `page` counts from 0. */
-export function pageTurns(page: number, hasNext: boolean, turnTo: (page: number) => void): Child[] {
+export function pageButtons(page: number, hasNext: boolean, goTo: (page: number) => void): Child[] {
   if (page === 0 && !hasNext) return []
-  const turn = (label: string, to: number, isThere: boolean) =>
-    button(label, () => isThere && turnTo(to), { 'aria-disabled': `${!isThere}` })
-  const turns = [turn('Previous', page - 1, page > 0), `Page ${page + 1}`, turn('Next', page + 1, hasNext)]
-  return [html('p', { class: 'buttons', 'data-name': 'pages' }, ...turns)]
+  const pageButton = (label: string, to: number, isThere: boolean) =>
+    button(label, () => isThere && goTo(to), { 'aria-disabled': `${!isThere}` })
+  const buttons = [
+    pageButton('Previous', page - 1, page > 0),
+    `Page ${page + 1}`,
+    pageButton('Next', page + 1, hasNext),
+  ]
+  return [html('p', { class: 'buttons', 'data-name': 'pages' }, ...buttons)]
 }
 
 /** Returns the error message for a failed read, or an empty element. */
@@ -98,20 +102,20 @@ export abstract class ListView<T, P> {
     this.list.setAttribute('aria-busy', `${answer === null && failure === null}`)
     if (answer === null && failure === null) return
     const next = answer === null ? null : this.nextOf(answer)
-    const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
+    const goTo = (page: number) => this.goTo((next === null ? starts : [...starts, next]).slice(0, page))
     // Access was refused, and the team's rights are unknown, so the user must type one.
     if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
     patch(
       this.list,
       failureNote(reading),
       ...(answer === null ? [] : this.contents(answer)),
-      ...pageTurns(starts.length, next !== null, turn),
+      ...pageButtons(starts.length, next !== null, goTo),
     )
   }
 
   protected narrowTo(prefix: string): void {
     this.prefix = prefix
-    this.turnTo([])
+    this.goTo([])
   }
 
   private showFolders(folders: readonly string[]): void {
@@ -133,7 +137,7 @@ export abstract class ListView<T, P> {
     patch(this.list, ...(rows.length === 0 ? [] : [table(['folder', 'your team may'], rows)]), remark(said))
   }
 
-  private turnTo(starts: readonly P[]): void {
+  private goTo(starts: readonly P[]): void {
     this.starts = starts
     this.reading = this.readingOf()
     this.onChange()

@@ -10,7 +10,7 @@ export interface PagedOptions {
   /** The list's label for screen readers. */
   readonly label: string
   /** The labels of the previous, next and last page buttons. */
-  readonly turns: readonly [string, string, string]
+  readonly pageLabels: readonly [string, string, string]
   /** Content above the list. */
   readonly head?: readonly Child[]
   /** Extra buttons beside Close. */
@@ -21,14 +21,14 @@ export interface PagedOptions {
 export class PagedDialog {
   readonly element: HTMLDialogElement
   readonly list: HTMLElement
-  private readonly turns: PagedOptions['turns']
+  private readonly pageLabels: PagedOptions['pageLabels']
   private readonly summary = remark()
   private readonly answer = html('p', { role: 'status' })
   private readonly pages = html('span', { class: 'pages' })
   private reading = new AbortController()
 
-  constructor({ title, label, turns, head = [], buttons = [] }: PagedOptions) {
-    this.turns = turns
+  constructor({ title, label, pageLabels, head = [], buttons = [] }: PagedOptions) {
+    this.pageLabels = pageLabels
     this.list = html('ol', { class: 'changes', tabindex: 0, 'aria-label': label })
     const close = button('Close', () => this.element.close())
     const foot = html('p', { class: 'buttons' }, this.pages, close, ...buttons)
@@ -67,11 +67,11 @@ export class PagedDialog {
     if (document.activeElement === document.body) this.list.focus()
     this.list.scrollTop = 0
     const starts = [first - ITEMS_SHOWN, first + ITEMS_SHOWN, all.length - 1 - ((all.length - 1) % ITEMS_SHOWN)]
-    const turns = starts.map((to, at) => {
+    const pageButtons = starts.map((to, at) => {
       const isThere = to !== first && to >= 0 && to < all.length
-      const turn = () => isThere && this.show(all, itemOf, summaryOf, to)
-      return button(this.turns[at] ?? '', turn, { 'aria-disabled': `${!isThere}` })
+      const go = () => isThere && this.show(all, itemOf, summaryOf, to)
+      return button(this.pageLabels[at] ?? '', go, { 'aria-disabled': `${!isThere}` })
     })
-    patch(this.pages, ...(all.length > ITEMS_SHOWN ? turns : []))
+    patch(this.pages, ...(all.length > ITEMS_SHOWN ? pageButtons : []))
   }
 }

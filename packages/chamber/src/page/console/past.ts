@@ -178,7 +178,7 @@ function openPast<P extends Past>(
   read: (signal: AbortSignal) => Promise<P>,
   itemOf: (change: P['changes'][number], place: number, past: P, dialog: PastDialog) => Child[],
 ): HTMLDialogElement {
-  const dialog = new PagedDialog({ title, label: what, turns: ['Newer', 'Older', 'Oldest'] })
+  const dialog = new PagedDialog({ title, label: what, pageLabels: ['Newer', 'Older', 'Oldest'] })
   const attempt = dialog.attempt.bind(dialog)
   reload()
   return dialog.element

@@ -63,7 +63,7 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
   const dialog = new PagedDialog({
     title: `Undo changes of ${(what.key ?? what.prefix) || 'all keys'}`,
     label: 'plan',
-    turns: ['Previous', 'Next', 'Last'],
+    pageLabels: ['Previous', 'Next', 'Last'],
     head: [span],
     buttons: [confirm],
   })

@@ -1,25 +1,25 @@
 import { encodeEnvelope, getQuestion, putBody } from '@paxon/law'
 import { Bench, inquiry } from './request-table-bench.ts'
 
-/** Asks for a value of 200 kB 40 times in one turn. */
+/** Asks for a value of 200 kB 40 times in one iteration. */
 function askedMuch(): Bench {
   const bench = new Bench()
   const body = putBody('k', 'x'.repeat(200_000))
   bench.executor.apply(1, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
   bench.executor.apply(2, encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body }))
   for (let id = 1; id <= 40; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
-  bench.endTurn()
+  bench.endIteration()
   return bench
 }
 
-test('a turn makes 512 KiB of answers; the other inquiries are answered in the next turns, in their order', () => {
+test('an iteration makes 512 KiB of answers; the other inquiries are answered in the next iterations, in their order', () => {
   const bench = askedMuch()
   const counts = [bench.citizen.replies.length]
   bench.ask({ ...inquiry(41, 'local'), body: getQuestion('other') })
-  for (let turn = 0; turn < 13; turn++) {
-    expect(bench.turnsAskedFor).toBeGreaterThan(0)
-    bench.turnsAskedFor = 0
-    bench.endTurn()
+  for (let iteration = 0; iteration < 13; iteration++) {
+    expect(bench.iterationsAskedFor).toBeGreaterThan(0)
+    bench.iterationsAskedFor = 0
+    bench.endIteration()
     counts.push(bench.citizen.replies.length)
   }
   expect(counts).toEqual([3, 6, 9, 12, 15, 18, 21, 24, 27, 30, 33, 36, 39, 41])
@@ -29,14 +29,14 @@ test('a turn makes 512 KiB of answers; the other inquiries are answered in the n
 test.each<[string, string, (bench: Bench) => void]>([
   ['its deadline passes', 'OVERLOADED', (bench) => bench.pass(1_000)],
   ['the priest leaves', 'NO_PRESIDENT', (bench) => bench.requestTable.end()],
-])('an inquiry that waits for such a turn gets its one reply when %s', (_, code, act) => {
+])('an inquiry that waits for such an iteration gets its one reply when %s', (_, code, act) => {
   const bench = askedMuch()
   act(bench)
-  bench.endTurn()
+  bench.endIteration()
   expect(bench.citizen.told.slice(3)).toEqual(Array.from({ length: 37 }, (_, i) => `${i + 4} ${code} none`))
 })
 
-test('a turn takes 2 ms for answers, however short they are', () => {
+test('an iteration takes 2 ms for answers, however short they are', () => {
   const bench = new Bench()
   const inquire = bench.executor.inquire.bind(bench.executor)
   let usedMs = 0
@@ -47,7 +47,7 @@ test('a turn takes 2 ms for answers, however short they are', () => {
   })
   for (let id = 1; id <= 7; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
   const counts = [1, 2, 3].map(() => {
-    bench.endTurn()
+    bench.endIteration()
     return bench.citizen.replies.length
   })
   expect(counts).toEqual([3, 6, 7])

@@ -7,7 +7,8 @@ import { SIDES } from './sides.js'
 /** @import { Client, Side, Started } from './measure.js' */
 /**
  * @typedef {{ rounds: number, seconds: number, 'warm-up': number, size: number, parallel: number }} Sizes
- * @typedef {Record<string, [value: number, unit: import('./tables.js').Unit]>} Figures of one turn, by their titles
+ * @typedef {Record<string, [value: number, unit: import('./tables.js').Unit]>} Figures of one measurement, by their
+ * titles
  */
 /**
  * @typedef {object} Scenario
@@ -29,13 +30,13 @@ import { SIDES } from './sides.js'
  *   & Record<'isTiny' | 'isPlain' | 'isBare' | 'keepsBooks', boolean>} Plan
  */
 
-/** A turn that takes so much longer than it should will never end. */
+/** A measurement that takes so much longer than it should will never end. */
 const STUCK_MS = 120_000
 
 /** One run of a scenario. It starts the sides, lets them take turns, and keeps their figures. */
 export class Run {
   /** @type {{ side: string, name: string, figures: Figures }[]} */
-  turns = []
+  measurements = []
   #folders = 0
 
   /**
@@ -75,20 +76,25 @@ export class Run {
 
   /**
    * Measures in rounds, of which every second runs backwards, so that other load on the machine affects all sides
-   * alike. A turn that fails is reported and not repeated, and the others go on.
+   * alike. A measurement that fails is reported and not repeated, and the others go on.
    *
    * @param {(side: string, name: string) => Promise<Figures>} measure
-   * @param {{ cases?: string[], isTogether?: boolean, stuckMs?: number }} options `isTogether`: the turns of a round
+   * @param {{ cases?: string[], isTogether?: boolean, stuckMs?: number }} options `isTogether`: the measurements of a
+   * round
    *   run at the same time, which suits those that mostly wait
    */
-  async inTurns(measure, { cases = this.plan.cases, isTogether = false, stuckMs = STUCK_MS } = {}) {
+  async measureEach(measure, { cases = this.plan.cases, isTogether = false, stuckMs = STUCK_MS } = {}) {
     const { rounds, seconds } = this.plan
     const pairs = new Set(this.pairs(cases))
     const take = async (/** @type {{ side: string, name: string }} */ pair) => {
       try {
         this.over.throwIfAborted()
-        const figures = await soon('the end of the turn', measure(pair.side, pair.name), stuckMs + 2_000 * seconds)
-        this.turns.push({ ...pair, figures })
+        const figures = await soon(
+          'the end of the measurement',
+          measure(pair.side, pair.name),
+          stuckMs + 2_000 * seconds,
+        )
+        this.measurements.push({ ...pair, figures })
       } catch (failure) {
         this.over.throwIfAborted()
         console.error(`${pair.name} has failed for ${pair.side}:`, failure)
@@ -104,31 +110,36 @@ export class Run {
 
   /** One figure of each round. @param {string} side @param {string} name of a case @param {string} title */
   values(side, name, title) {
-    return this.#turnsOf(side, name).flatMap(({ figures }) => figures[title]?.[0] ?? [])
+    return this.#measurementsOf(side, name).flatMap(({ figures }) => figures[title]?.[0] ?? [])
   }
 
-  /** Fails unless each turn has given its figures. One that has timed out counts, since it only shows slowness. */
+  /**
+   * Fails unless each measurement has given its figures. One that has timed out counts, since it only shows slowness.
+   */
   checkFigures() {
     const { rounds } = this.plan
     // CPU time and memory are known only on Linux.
     const isWrong = (/** @type {number} */ value) => Number.isNaN(value) && process.platform === 'linux'
     const lacking = this.pairs().filter(({ side, name }) => {
-      const turns = this.#turnsOf(side, name).map(({ figures }) => Object.values(figures))
-      return turns.length < rounds || turns.some((all) => all.length === 0 || all.some(([value]) => isWrong(value)))
+      const measurements = this.#measurementsOf(side, name).map(({ figures }) => Object.values(figures))
+      return (
+        measurements.length < rounds ||
+        measurements.some((all) => all.length === 0 || all.some(([value]) => isWrong(value)))
+      )
     })
     if (lacking.length > 0)
       throw new Error(`Figures are missing: ${lacking.map(({ side, name }) => `${name} for ${side}`).join(', ')}.`)
-    if (this.turns.length === 0) throw new Error('None of these sides is installed.')
+    if (this.measurements.length === 0) throw new Error('None of these sides is installed.')
   }
 
   /** @param {string} side @param {string} name */
-  #turnsOf(side, name) {
-    return this.turns.filter((turn) => turn.side === side && turn.name === name)
+  #measurementsOf(side, name) {
+    return this.measurements.filter((measurement) => measurement.side === side && measurement.name === name)
   }
 }
 
 /**
- * Closes all clients that `work` has connected, so that they do not disturb the next turn.
+ * Closes all clients that `work` has connected, so that they do not disturb the next measurement.
  * @template T @param {Side} side @param {(side: Side) => Promise<T>} work
  */
 export async function withClients(side, work) {

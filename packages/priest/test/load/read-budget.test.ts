@@ -44,7 +44,7 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     const [bench, quiet] = [stocked(), new TestRequester()]
     for (let id = 1; id <= 100; id++) bench.ask(get(id, key))
     bench.ask(get(1, 'short'), quiet)
-    for (let turn = 0; turn < 2; turn++) bench.endTurn()
+    for (let iteration = 0; iteration < 2; iteration++) bench.endIteration()
     expect(quiet.told).toEqual(['1 answer as of 3'])
     expect(bench.citizen.replies.length).toBeLessThan(40)
   })
@@ -63,15 +63,15 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     const [bench, quiet] = [stocked(), new TestRequester()]
     const crowd = Array.from({ length: 30 }, () => new TestRequester())
     const asked = new Map<TestRequester, number>()
-    for (let turn = 0; turn < 12; turn++) {
+    for (let iteration = 0; iteration < 12; iteration++) {
       for (const each of crowd.filter((each) => each.replies.length === (asked.get(each) ?? 0))) {
         asked.set(each, each.replies.length + 1)
         bench.ask(get(each.replies.length + 1, key), each)
       }
-      bench.endTurn()
+      bench.endIteration()
     }
     bench.ask(get(1, 'short'), quiet)
-    bench.endTurn()
+    bench.endIteration()
     expect(quiet.told).toEqual(['1 answer as of 3'])
   })
 })
@@ -79,9 +79,9 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
 test('citizens that both ask for much get the same bytes of answers, each in the order of its reads', () => {
   const [bench, other] = [stocked(), new TestRequester()]
   for (const citizen of [bench.citizen, other]) for (let id = 1; id <= 100; id++) bench.ask(get(id, 'large'), citizen)
-  bench.endTurn()
+  bench.endIteration()
   const first = bench.citizen.replies.length
-  for (let turn = 0; turn < 4; turn++) bench.endTurn()
+  for (let iteration = 0; iteration < 4; iteration++) bench.endIteration()
   expect(Math.abs(bench.citizen.replies.length - first - other.replies.length)).toBeLessThanOrEqual(1)
   for (const { replies } of [bench.citizen, other])
     expect(replies).toMatchObject(replies.map((_, i) => ({ id: i + 1 })))
@@ -94,13 +94,13 @@ test('the reads of a citizen with many unread bytes wait until it has read them,
   bench.ask(check(2))
   bench.ask(get(1, 'short'), other)
   confirmAll(bench)
-  bench.endTurn()
+  bench.endIteration()
   expect([bench.citizen.told, other.told]).toEqual([['2 answer as of 3'], ['1 answer as of 3']])
   bench.citizen.unreadBytes = 0
-  bench.turnsAskedFor = 0
+  bench.iterationsAskedFor = 0
   bench.clock.advance(50)
-  expect(bench.turnsAskedFor).toBe(1)
-  bench.endTurn()
+  expect(bench.iterationsAskedFor).toBe(1)
+  bench.endIteration()
   expect(bench.citizen.told).toEqual(['2 answer as of 3', '1 answer as of 3'])
 })
 
@@ -120,7 +120,7 @@ test('reads that wait long for their turn are reported as delayed, and those tha
   bench.ask(inquiry(1))
   bench.pass(300)
   for (let id = 2; id <= 100; id++) bench.ask(get(id, 'large'))
-  bench.endTurn()
+  bench.endIteration()
   bench.pass(200)
   expect(bench.delays).toBe(0)
   bench.pass(100)
@@ -149,13 +149,13 @@ describe('a priest that forwards', () => {
     expect(forwarded(bench)).toHaveLength(5)
     bench.ask(page(1), quiet)
     bench.ask(check(101))
-    bench.endTurn()
+    bench.endIteration()
     expect(forwarded(bench)).toHaveLength(7)
     for (const asked of forwarded(bench).slice(0, 5)) answer(bench, asked, MIB, by)
-    bench.endTurn()
+    bench.endIteration()
     expect(forwarded(bench)).toHaveLength(10)
     for (const asked of forwarded(bench).slice(7)) answer(bench, asked, 100, by)
-    bench.endTurn()
+    bench.endIteration()
     expect(forwarded(bench)).toHaveLength(102)
   })
 
@@ -165,7 +165,7 @@ describe('a priest that forwards', () => {
     bench.hearsNow(BETA)
     for (const asked of forwarded(bench)) answer(bench, asked, 100)
     for (let id = 2; id <= 100; id++) bench.ask(laterPage(id))
-    bench.endTurn()
+    bench.endIteration()
     expect(forwarded(bench)).toHaveLength(1 + 5)
   })
 
@@ -185,7 +185,7 @@ describe('a priest that forwards', () => {
     bench.hearsNow(BETA)
     bench.pass(900)
     for (const asked of forwarded(bench)) answer(bench, asked, MIB)
-    bench.endTurn()
+    bench.endIteration()
     bench.pass(100)
     expect(bench.citizen.told.slice(5).map((told) => told.split(' ')[1])).toEqual(Array(15).fill('OVERLOADED'))
   })

@@ -10,16 +10,16 @@ const ATTEMPT_MS = 1_000
 export interface Waiter {
   readonly signal: AbortSignal
   readonly deadlineAt: number
-  /** Called synchronously when the turn comes, so that the queue's owner can count it before it starts the next. */
+  /** Called synchronously when the wait ends, so that the queue's owner can count it before it starts the next. */
   readonly begin: () => void
   readonly tooLate: () => ParliamentError
 }
 
 /**
  * Waits in a queue of the HTTP API, and returns the remaining deadline in ms.
- * @param waiting the queue, oldest first. Its owner gives a turn by calling an entry, which then removes itself.
+ * @param waiting the queue, oldest first. Its owner ends a wait by calling an entry, which then removes itself.
  */
-export function waitForTurn(clock: Clock, waiting: Set<() => void>, waiter: Waiter): Promise<number> {
+export function waitInQueue(clock: Clock, waiting: Set<() => void>, waiter: Waiter): Promise<number> {
   const { signal, deadlineAt, begin, tooLate } = waiter
   signal.throwIfAborted()
   return new Promise((resolve, reject) => {

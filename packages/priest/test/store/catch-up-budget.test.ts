@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { Scheduler, TURN_MS } from '../../src/scheduler.ts'
+import { ITERATION_MS, Scheduler } from '../../src/scheduler.ts'
 import { CatchUp } from '../../src/store/catch-up.ts'
 import type { Watch, Watcher } from '../../src/store/watch-kinds.ts'
 
@@ -51,7 +51,7 @@ test.each([
 test('a reading of the history goes on while another citizen begins watches without end', () => {
   const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   const reading = add(citizen(), 0)
-  for (let turn = 0; turn < 10; turn++) {
+  for (let iteration = 0; iteration < 10; iteration++) {
     for (let i = 0; i < 12; i++) add(flooder)
     scheduler.serve()
   }
@@ -62,7 +62,7 @@ test('a reading of the history does not wait for each reading of another citizen
   const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   for (let i = 0; i < 200; i++) add(flooder, i < 100 ? 2 * i : 600 + 2 * i - 200)
   const reading = add(citizen(), 500)
-  for (let turn = 0; turn < 100 / (TURN_MS + 1); turn++) scheduler.serve()
+  for (let iteration = 0; iteration < 100 / (ITERATION_MS + 1); iteration++) scheduler.serve()
   expect(reading.after).toBeGreaterThan(505)
 })
 
