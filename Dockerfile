@@ -2,17 +2,16 @@
 FROM node:26-bookworm-slim AS build
 WORKDIR /app
 ENV NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_LOGLEVEL=error
-COPY package.json package-lock.json .npmrc tsconfig.json ./
+COPY package.json package-lock.json .npmrc tsconfig*.json ./
 COPY scripts/build-* scripts/
 COPY bin bin
 COPY docs/operations/RUNBOOK.md docs/operations/
 COPY packages packages
 RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
   && node scripts/build-package.ts && npm prune --omit=dev --ignore-scripts
-# Remove what only compilers, debuggers and browsers read, and binaries for other platforms. The scoped packages stay,
-# since a law that is added to the image may import them.
-RUN rm -rf packages/*/src packages/*/test packages/*/tsconfig.json docs scripts node_modules/zod/src dist/browser dist/cjs dist/types \
-  && find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.tsbuildinfo' -o -name '*.md' \) -type f -delete \
+# Remove what only compilers, debuggers and browsers read, and binaries for other platforms.
+RUN rm -rf packages node_modules/@paxon docs scripts node_modules/zod/src dist/browser dist/cjs dist/types \
+  && find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.md' \) -type f -delete \
   && find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)*" -exec rm -rf {} +
 
 FROM node:26-bookworm-slim

@@ -6,19 +6,19 @@ const { StringDecoder } = require('node:string_decoder')
 
 /**
  * The settings of `npx pino-pretty` in this folder. They show a log as `parliament logs` does. Where the packages are
- * not built, the priests' names have no colours.
+ * not installed, the priests' names have no colours.
  */
 module.exports = {
   translateTime: 'SYS:HH:MM:ss.l',
   messageFormat: '{if priest}{priest} {end}{msg}',
   hideObject: true,
   ignore: 'pid,hostname',
-  ...builtFormat(),
+  ...ownFormat(),
 }
 
-function builtFormat() {
-  const path = join(__dirname, 'packages/parliament/src/output/log-format.ts')
-  return existsSync(path) ? require(path).prettyOptions() : {}
+function ownFormat() {
+  if (!existsSync(join(__dirname, 'node_modules/@paxon'))) return {}
+  return require('./packages/parliament/src/output/log-format.ts').prettyOptions()
 }
 
 /**

@@ -2,8 +2,9 @@
 // The command line of the package `paxon`, in a clone too.
 
 // npm only warns about a Node that `engines` excludes.
-if (!(Number.parseFloat(process.versions.node) >= 26.1)) {
-  console.error(`parliament: Node ${process.version} is too old. Install Node 26.1 or later`)
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 26 || (major === 26 && minor < 6)) {
+  console.error(`parliament: Node ${process.version} is too old. Install Node 26.6 or later`)
   process.exit(2)
 }
 

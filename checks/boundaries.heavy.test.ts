@@ -37,13 +37,13 @@ test('tests and tools import nothing from the folders of another package', () =>
 })
 
 test.each([
-  ['packages/god/test/a.ts', '../../priest/test/b.js', 1],
-  ['packages/god/test/a.ts', '../../priest/src/b.js', 1],
-  ['packages/god/test/a.ts', '../../../checks/b.js', 1],
-  ['packages/simulator/test/seeds/a.ts', '../../../law/test/b.js', 1],
-  ['testing/a.ts', '../packages/god/test/b.js', 1],
-  ['packages/god/test/a.ts', '../../../testing/b.js', 0],
-  ['testing/a.ts', '../packages/god/src/b.js', 0],
+  ['packages/god/test/a.ts', '../../priest/test/b.ts', 1],
+  ['packages/god/test/a.ts', '../../priest/src/b.ts', 1],
+  ['packages/god/test/a.ts', '../../../checks/b.ts', 1],
+  ['packages/simulator/test/seeds/a.ts', '../../../law/test/b.ts', 1],
+  ['testing/a.ts', '../packages/god/test/b.ts', 1],
+  ['packages/god/test/a.ts', '../../../testing/b.ts', 0],
+  ['testing/a.ts', '../packages/god/src/b.ts', 0],
 ])('an import in %s of %s makes %i violations', (path, module, count) => {
   expect(foreignImports(path, `import { b } from '${module}'`)).toHaveLength(count)
 })
@@ -114,21 +114,21 @@ test.each([
 })
 
 test('another package can only be imported by its name, not by the path of a file in it', () => {
-  expect(violationsBy('wire', "import { x } from '../../law/src/law.js'")).toEqual([
-    'packages/wire/src/new.ts imports ../../law/src/law.js, which is outside its package',
+  expect(violationsBy('wire', "import { x } from '../../law/src/law.ts'")).toEqual([
+    'packages/wire/src/new.ts imports ../../law/src/law.ts, which is outside its package',
   ])
-  expect(violationsBy('wire', "import { x } from '@paxon/law/dist/law.js'")).toContain(
-    'packages/wire/src/new.ts imports @paxon/law/dist/law.js, which is not one of the packages',
+  expect(violationsBy('wire', "import { x } from '@paxon/law/src/law.ts'")).toContain(
+    'packages/wire/src/new.ts imports @paxon/law/src/law.ts, which is not one of the packages',
   )
 })
 
 test.each([
-  "import { a } from '../a.js'",
-  "import type { A } from '../a.js'",
-  "export * from '../a.js'",
-  "const a = await import('../a.js')",
+  "import { a } from '../a.ts'",
+  "import type { A } from '../a.ts'",
+  "export * from '../a.ts'",
+  "const a = await import('../a.ts')",
 ])('files may not import each other in a circle: %s', (closing) => {
-  const texts = { 'a.ts': "import './b.js'", 'b.ts': "import './in/c.js'", 'in/c.ts': closing }
+  const texts = { 'a.ts': "import './b.ts'", 'b.ts': "import './in/c.ts'", 'in/c.ts': closing }
   const added = Object.entries(texts).map(([path, text]) => ({ path, facts: sourceFacts(text) }))
   expect(violations(withPackage('wire', ({ sources }) => ({ sources: [...sources, ...added] })))).toEqual([
     'packages/wire/src has a circle: a.ts → b.ts → in/c.ts → a.ts',
@@ -137,7 +137,7 @@ test.each([
 
 test('in priest, requests/ uses its neighbours, and they use neither it nor each other', () => {
   const importing = (folder: string, other: string) =>
-    violationsBy('priest', `import type { X } from '../${other}/x.js'`, `${folder}/new.ts`)
+    violationsBy('priest', `import type { X } from '../${other}/x.ts'`, `${folder}/new.ts`)
   expect(importing('requests', 'store')).toEqual([])
   expect(importing('store', 'requests')).toEqual([
     'packages/priest/src/store/new.ts imports requests/x.ts, but requests/ is not below store/',
@@ -146,46 +146,19 @@ test('in priest, requests/ uses its neighbours, and they use neither it nor each
   expect(importing('snapshots', 'store')).toHaveLength(1)
 })
 
-test('package.json and tsconfig.json must name exactly the packages that are imported', () => {
-  expect(violationsBy('synod', "import { x } from 'left-pad/x'")).toEqual([
-    'packages/synod/package.json does not name left-pad',
+test('package.json must name exactly the packages that are imported', () => {
+  expect(violationsBy('synod', "import { x } from 'left-pad/x'")).toEqual(['package.json does not name left-pad'])
+  expect(violations({ ...repository, dependencies: [...repository.dependencies, 'left-pad'] })).toEqual([
+    'package.json names left-pad without need',
   ])
-  const undeclared = withPackage('wire', () => ({ dependencies: {}, references: [] }))
-  expect(violations(undeclared)).toEqual(
-    expect.arrayContaining([
-      'packages/wire/package.json does not name @paxon/synod',
-      'packages/wire/package.json does not name zod',
-      'packages/wire/tsconfig.json does not name synod',
-    ]),
-  )
-  const unneeded = withPackage('synod', () => ({ dependencies: { zod: '4' }, references: ['law'] }))
-  expect(violations(unneeded)).toEqual(
-    expect.arrayContaining([
-      'packages/synod/package.json names zod, which nothing imports',
-      'packages/synod/tsconfig.json names law without need',
-    ]),
-  )
 })
 
-test("the sources of the core may not see Node's types", () => {
-  expect(violations(withPackage('synod', () => ({ types: ['node'] })))).toContain(
-    'packages/synod/tsconfig.json has the types of node, but synod may not contain I/O',
-  )
-})
-
-test('floors.json and tsconfig.json must name exactly the packages that have a folder', () => {
+test('floors.json must name exactly the packages that have a folder', () => {
   const [first] = repository.packages
   const withoutFolder = { ...repository, packages: repository.packages.slice(1) }
-  expect(violations(withoutFolder)).toEqual(
-    expect.arrayContaining([
-      `packages/floors.json names ${first?.name} without need`,
-      `tsconfig.json names ${first?.name} without need`,
-    ]),
-  )
-  const unnamed = { ...repository, floors: { ...repository.floors, packages: {} }, built: [] }
-  expect(violations(unnamed)).toEqual(
-    expect.arrayContaining(['packages/floors.json does not name synod', 'tsconfig.json does not name synod']),
-  )
+  expect(violations(withoutFolder)).toContain(`packages/floors.json names ${first?.name} without need`)
+  const unnamed = { ...repository, floors: { ...repository.floors, packages: {} } }
+  expect(violations(unnamed)).toContain('packages/floors.json does not name synod')
   const synod = { floor: 0, mayNotContain: ['magic'] }
   const unknown = {
     ...repository,

@@ -11,18 +11,13 @@ import { type SourceFacts, sourceFacts } from './source-facts.ts'
 export interface Repository {
   readonly floors: Floors
   readonly packages: readonly Package[]
-  /** The packages that the root's tsconfig.json refers to, and that are therefore built. */
-  readonly built: readonly string[]
+  /** The packages of others that users get with `paxon`. */
+  readonly dependencies: readonly string[]
 }
 
 export interface Package {
   /** The folder's name: `synod` for `@paxon/synod`. */
   readonly name: string
-  readonly dependencies: Readonly<Record<string, string>>
-  /** The packages that its tsconfig.json refers to. */
-  readonly references: readonly string[]
-  /** The packages of types that its sources see without importing them. */
-  readonly types: readonly string[]
   readonly sources: readonly Source[]
 }
 
@@ -54,13 +49,6 @@ export interface Kind {
    * properties are then out of sight. `.write` is a property of any object, or an imported name.
    */
   readonly names?: readonly string[]
-  /** Packages of types that the sources may not see, so that the compiler also refuses what they declare. */
-  readonly types?: readonly string[]
-}
-
-interface TsConfig {
-  readonly compilerOptions?: { readonly types?: readonly string[] }
-  readonly references?: readonly { readonly path: string }[]
 }
 
 /** These tests plant bugs in the inner files of other packages, for the simulator to find. */
@@ -87,7 +75,6 @@ export function foreignImports(path: string, text: string): string[] {
 }
 
 const readJson = <T>(path: string): T => JSON.parse(readFileSync(path, 'utf8'))
-const referencesOf = (config: TsConfig) => (config.references ?? []).map(({ path }) => basename(path))
 
 /** @param root the repository's folder */
 export function readRepository(root: string): Repository {
@@ -96,19 +83,14 @@ export function readRepository(root: string): Repository {
   return {
     floors: readJson(join(folder, 'floors.json')),
     packages: names.map((name) => readPackage(join(folder, name))),
-    built: referencesOf(readJson(join(root, 'tsconfig.json'))),
+    dependencies: Object.keys(readJson<{ dependencies: object }>(join(root, 'package.json')).dependencies),
   }
 }
 
 function readPackage(folder: string): Package {
-  const manifest = readJson<{ dependencies?: Record<string, string> }>(join(folder, 'package.json'))
-  const config = readJson<TsConfig>(join(folder, 'tsconfig.json'))
   const paths = readdirSync(join(folder, 'src'), { recursive: true, encoding: 'utf8' })
   return {
     name: basename(folder),
-    dependencies: manifest.dependencies ?? {},
-    references: referencesOf(config),
-    types: config.compilerOptions?.types ?? [],
     sources: paths
       .filter((path) => path.endsWith('.ts'))
       .map((path) => ({
@@ -122,11 +104,11 @@ const SCOPE = '@paxon/'
 
 /** One sentence for each violation of the packages' boundaries. */
 export function violations(repository: Repository): string[] {
-  const { floors, packages, built } = repository
+  const { floors, packages } = repository
   const folders = packages.map(({ name }) => name)
   return [
     ...differences(folders, Object.keys(floors.packages), 'packages/floors.json'),
-    ...differences(folders, built, 'tsconfig.json'),
+    ...undeclaredImports(repository),
     ...packages.flatMap((each) => violationsOf(each, floors)),
   ]
 }
@@ -137,7 +119,6 @@ function violationsOf(each: Package, floors: Floors): string[] {
   return [
     ...each.sources.flatMap((source) => forbiddenImports(each, source, floors)),
     ...entry.mayNotContain.flatMap((name) => forbiddenContent(each, name, floors.kinds[name])),
-    ...undeclaredImports(each),
     ...importsAgainstFolders(each, entry.folders ?? {}),
     ...circles(each),
   ]
@@ -164,9 +145,7 @@ function forbiddenImports(each: Package, source: Source, floors: Floors): string
 
 /** The paths of the files of its own package that a source imports, for values or for types. */
 const importedFiles = ({ path, facts }: Source): string[] =>
-  [...facts.modules]
-    .filter((module) => module.startsWith('.'))
-    .map((module) => posix.join(posix.dirname(path), module).replace(/\.js$/, '.ts'))
+  [...facts.modules].filter((module) => module.startsWith('.')).map((module) => posix.join(posix.dirname(path), module))
 
 const folderOf = (path: string): string => path.split('/')[0] ?? ''
 
@@ -200,13 +179,9 @@ function circles(each: Package): string[] {
 function forbiddenContent(each: Package, name: string, kind: Kind | undefined): string[] {
   if (kind === undefined) return [`packages/floors.json does not define "${name}"`]
   const violation = (path: string, what: string) => `${path} has ${what}, but ${each.name} may not contain ${name}`
-  const config = `packages/${each.name}/tsconfig.json`
-  return [
-    ...each.types.filter((type) => kind.types?.includes(type)).map((type) => violation(config, `the types of ${type}`)),
-    ...each.sources.flatMap((source) =>
-      contentOf(source.facts, kind).map((what) => violation(pathOf(each, source), what)),
-    ),
-  ]
+  return each.sources.flatMap((source) =>
+    contentOf(source.facts, kind).map((what) => violation(pathOf(each, source), what)),
+  )
 }
 
 /** The modules and names of a kind that a source uses. */
@@ -227,30 +202,21 @@ function uses(facts: SourceFacts, forbidden: string): boolean {
   return facts.members.has(forbidden) || facts.passedOn.has(forbidden.slice(0, dot))
 }
 
-/** package.json and tsconfig.json must name exactly the packages that are imported. */
-function undeclaredImports(each: Package): string[] {
-  const imported = new Set(each.sources.flatMap(({ facts }) => [...facts.modules].flatMap(packageOf)))
-  const strings = new Set(each.sources.flatMap(({ facts }) => [...facts.strings]))
-  const declared = Object.keys(each.dependencies)
-  const manifest = `packages/${each.name}/package.json`
-  const config = `packages/${each.name}/tsconfig.json`
-  return [
-    ...[...imported].filter((name) => !declared.includes(name)).map((name) => `${manifest} does not name ${name}`),
-    // Some packages are not imported but loaded by their name, for example pino's transports.
-    ...declared
-      .filter((name) => !imported.has(name) && !strings.has(name))
-      .map((name) => `${manifest} names ${name}, which nothing imports`),
-    ...differences(
-      [...imported].filter((name) => name.startsWith(SCOPE)).map((name) => name.slice(SCOPE.length)),
-      each.references,
-      config,
-    ),
-  ]
+/**
+ * The dependencies in package.json must be exactly the packages of others that the sources import. `chamber` is exempt,
+ * since its page contains all that it imports.
+ */
+function undeclaredImports({ packages, dependencies }: Repository): string[] {
+  const sources = packages.flatMap(({ name, sources }) => (name === 'chamber' ? [] : sources))
+  const imported = new Set(sources.flatMap(({ facts }) => [...facts.modules].flatMap(packageOf)))
+  // Some packages are not imported but loaded by their name, for example pino's transports.
+  const loaded = dependencies.filter((name) => sources.some(({ facts }) => facts.strings.has(name)))
+  return differences([...imported, ...loaded], dependencies, 'package.json')
 }
 
-/** The package that a module belongs to: `zod` for `zod/mini`. There is none for `./x.js` and `node:fs`. */
+/** The package that a module belongs to: `zod` for `zod/mini`. There is none for ours and Node's. */
 function packageOf(module: string): string[] {
-  if (module.startsWith('.') || module.startsWith('node:')) return []
+  if (['.', 'node:', SCOPE].some((start) => module.startsWith(start))) return []
   const [first = '', second] = module.split('/')
   return [module.startsWith('@') ? `${first}/${second}` : first]
 }

@@ -6,52 +6,11 @@ import { resolveSettings } from '../packages/parliament/src/input/settings.ts'
 const root = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 const repository = JSON.parse(read('package.json'))
-const names = Object.keys(JSON.parse(read('packages/floors.json')).packages)
 
-/** Modules that do something when they are imported. */
-const sideEffects: Readonly<Record<string, readonly string[]>> = {
-  chamber: ['./dist/page/start.js'],
-  parliament: ['./bin/parliament.js', './dist/parliament.js', './dist/running/guard-process.js', './dist/try-law.js'],
-}
-
-/** An entry of `exports`. The types come first, because the first condition that fits is used. */
-const entry = (index: string) => `{"types":"./dist/${index}.d.ts","default":"./dist/${index}.js"}`
-
-test.each(names)('package.json of @paxon/%s is private, and has its entry points and exact dependencies', (name) => {
-  const manifest = JSON.parse(read(`packages/${name}/package.json`))
-  const { exports, dependencies, ...rest } = manifest
-  expect(rest).toEqual({
-    name: `@paxon/${name}`,
-    description: expect.any(String),
-    version: repository.version,
-    private: true,
-    type: 'module',
-    // For TypeScript with `"module": "commonjs"`, which does not read `exports`.
-    main: './dist/index.js',
-    types: './dist/index.d.ts',
-    sideEffects: sideEffects[name] ?? false,
-    ...(name === 'parliament' ? { bin: { parliament: 'bin/parliament.js' } } : {}),
-  })
-  const main = entry('index')
-  const forBrowsers = ['archive', 'messenger', 'simulator'].includes(name)
-    ? `{"browser":${entry('browser')},${main.slice(1)}`
-    : main
-  expect(JSON.stringify(exports)).toBe(`{".":${forBrowsers},"./package.json":"./package.json"}`)
-  // Exact versions, because the packages are tested together and only with these dependencies.
-  // Only ws has a range: it faces the network, so `npm update` must be able to bring its fixes.
-  for (const [other, version] of Object.entries(dependencies))
-    expect(version).toMatch(other === 'ws' ? /^\^\d+\.\d+\.\d+$/ : /^\d+\.\d+\.\d+$/)
-  for (const [other, version] of Object.entries(dependencies))
-    if (other.startsWith('@paxon/')) expect(version).toBe(repository.version)
-})
-
-test('package.json of paxon has the dependencies of all packages', () => {
-  const manifests = names.map((name) => JSON.parse(read(`packages/${name}/package.json`)))
-  const all = manifests.flatMap(({ dependencies }) => Object.entries<string>(dependencies))
-  const others = all.filter(([name]) => !name.startsWith('@paxon/'))
-  // Only the page uses diff and uPlot, and its script has copies. So users need not install them.
-  const { diff, uplot } = repository.devDependencies
-  expect({ ...repository.dependencies, diff, uplot }).toEqual(Object.fromEntries(others))
+// Only ws has a range: it faces the network, so `npm update` must be able to bring its fixes.
+test('package.json has exact versions, because Paxon is tested only with these', () => {
+  for (const [name, version] of Object.entries(repository.dependencies))
+    expect(version).toMatch(name === 'ws' ? /^\^\d+\.\d+\.\d+$/ : /^\d+\.\d+\.\d+$/)
 })
 
 test('package-lock.json has the optional packages of every platform, without which `npm ci` of npm 11 fails', () => {

@@ -14,7 +14,7 @@ const ROUNDS = 10
 /** A client would hide a failed dial by its retry. The pauses let a priest's hello arrive before it is read. */
 const DIALS = `
   import { readFileSync } from 'node:fs'
-  import { WebSocketNetwork } from '${pathToFileURL(join(ROOT, 'packages/messenger/dist/index.js'))}'
+  import { WebSocketNetwork } from '${pathToFileURL(join(ROOT, 'packages/messenger/src/index.ts'))}'
   const authorities = [readFileSync('charter/ca.crt', 'utf8')]
   const options = { door: 'citizen', timeoutMs: 30000, maxFrameBytes: 65536, authorities }
   const dial = (port) => new Promise((resolve) =>

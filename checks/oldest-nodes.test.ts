@@ -4,7 +4,7 @@ import { type Parliament, startParliament } from './packed/parliament.ts'
 import { Sandbox } from './packed/sandbox.ts'
 
 /** Uses the installed package on the oldest version of Node that package.json allows, and on the oldest Bun. */
-const VERSIONS = ['26.1']
+const VERSIONS = ['26.6']
 
 jest.setTimeout(300_000)
 

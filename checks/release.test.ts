@@ -8,12 +8,10 @@ import { CITIZEN_VERSIONS, VERSIONS } from '@paxon/wire'
 const root = join(__dirname, '..')
 const read = (path: string, folder = root) => readFileSync(join(folder, path), 'utf8')
 const { version, engines, files } = JSON.parse(read('package.json'))
-const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
 
 describe('scripts/set-version.ts', () => {
   const paths = [
-    ...['scripts/set-version.ts', 'packages/floors.json', 'package-lock.json', 'packages/wire/src/release.ts'],
-    ...['.', ...workspaces].map((folder) => join(folder, 'package.json')),
+    ...['scripts/set-version.ts', 'package.json', 'package-lock.json', 'packages/wire/src/release.ts'],
     'README.md',
     ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).flatMap((name) =>
       name.endsWith('.md') ? [`docs/${name}`] : [],
@@ -35,13 +33,9 @@ describe('scripts/set-version.ts', () => {
     writeFileSync(join(copy, 'docs/new.md'), page('0.0.1'))
     expect(setVersion('99.88.77').status).toBe(0)
     const lock = JSON.parse(read('package-lock.json', copy))
-    expect(lock.version).toBe('99.88.77')
-    for (const folder of ['', ...workspaces])
-      for (const manifest of [JSON.parse(read(join(folder, 'package.json'), copy)), lock.packages[folder]]) {
-        expect(manifest.version).toBe('99.88.77')
-        for (const [name, wanted] of Object.entries(manifest.dependencies ?? {}))
-          expect([name, wanted === '99.88.77']).toEqual([name, name.startsWith('@paxon/')])
-      }
+    const versions = [lock.version, lock.packages[''].version, JSON.parse(read('package.json', copy)).version]
+    expect(versions).toEqual(Array(3).fill('99.88.77'))
+    expect(read('package-lock.json', copy).split('99.88.77')).toHaveLength(3)
     expect(read('docs/new.md', copy)).toBe(page('99.88.77'))
 
     // This also shows that all files of the repository have the same version.

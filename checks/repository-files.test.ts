@@ -4,7 +4,7 @@ import { temporaryFolder } from '../testing/folder.ts'
 import { repositoryFiles } from '../testing/repository-files.js'
 
 const KEPT = ['.ci/run', 'a b/grün.md', 'packages/god/src/island/island.ts', 'scripts/dist', 'tour.env']
-const IGNORED = ['.bench-1/a', '.env', 'island/island.json', 'node_modules/a/b.js', 'a/dist/b.js', 'a/b.tsbuildinfo']
+const IGNORED = ['.bench-1/a', '.env', 'island/island.json', 'node_modules/a/b.js', 'a/dist/b.js']
 
 test.each([
   ['an archive', []],

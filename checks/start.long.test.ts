@@ -64,10 +64,6 @@ function writeProject(): NodeJS.ProcessEnv {
   write('package-lock.json', JSON.stringify({ lockfileVersion: 3, packages }))
   write('compiler/package.json', JSON.stringify(compiler))
   write('compiler/tsc.js', '#!/usr/bin/env node\n')
-  for (const path of ['tsconfig.json', 'packages/parliament/tsconfig.json', 'packages/parliament/package.json'])
-    write(path, '{}')
-  for (const name of ['chamber', 'licences']) write(`scripts/build-${name}.js`, '')
-  write('docs/operations/RUNBOOK.md', '')
   write(
     'scripts/build-package.ts',
     `import { mkdirSync, writeFileSync } from 'node:fs'
@@ -76,7 +72,6 @@ function writeProject(): NodeJS.ProcessEnv {
     writeFileSync(STAMP, sourcesHash())`,
   )
   write('packages/parliament/src/index.ts', '')
-  write('packages/parliament/dist/index.js', '')
   // Nothing listens at this address, so npm can only install from this folder.
   return { ...process.env, npm_config_registry: 'http://127.0.0.1:1' }
 }

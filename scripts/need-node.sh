@@ -8,8 +8,8 @@ need_node() {
     exit 2
   fi
   major=${BASH_REMATCH[1]} minor=${BASH_REMATCH[2]}
-  if ((major < 26 || (major == 26 && minor < 1))); then
-    echo "Node $version is too old. Install Node 26.1 or later (https://nodejs.org)." >&2
+  if ((major < 26 || (major == 26 && minor < 6))); then
+    echo "Node $version is too old. Install Node 26.6 or later (https://nodejs.org)." >&2
     exit 2
   fi
   if ! command -v npm >/dev/null; then

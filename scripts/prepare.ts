@@ -1,38 +1,26 @@
 import { spawn } from 'node:child_process'
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { dirname, join } from 'node:path'
 import { isBuilt } from './build-stamp.ts'
 
 /**
  * Installs the packages and builds, each only if something has changed since the last time. It writes only to stderr,
  * because scripts that call it have output of their own. If a step fails, it says why and exits with 1.
  */
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ROOT = dirname(import.meta.dirname)
 /** The hash of what was last installed. `npm ci` deletes this file together with node_modules. */
-const STAMP = join(ROOT, 'node_modules', '.prepared.json')
+const STAMP = join(ROOT, 'node_modules', '.prepared')
 
 const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error']
 const NO_NETWORK =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|EHOSTUNREACH|ETIMEDOUT|ERR_SOCKET_TIMEOUT|ENOTCACHED)\b/
 
-const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP']
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
-const hash = (text) => createHash('sha256').update(text).digest('hex')
-
-function stamp() {
-  try {
-    return JSON.parse(readFileSync(STAMP, 'utf8'))
-  } catch {
-    return {}
-  }
-}
-
-/** @returns {never} */
-function fail(message) {
+function fail(message: string): never {
   console.error(message)
   process.exit(1)
 }
@@ -40,27 +28,26 @@ function fail(message) {
 /**
  * Runs a command to its end. Whatever ends this process also ends the command first: `npm ci` would go on for minutes
  * after Ctrl-C, and remove what the next start installs.
- * @returns {Promise<{ failed: boolean, output: string }>}
  */
-async function run(command, args) {
+async function run(command: string, args: readonly string[]) {
   // In a process group of its own it can be ended together with what it has started.
   const child = spawn(command, args, { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
-  let signalled = null
-  const end = (signal) => {
+  let signalled: NodeJS.Signals | undefined
+  const end = (signal: NodeJS.Signals) => {
     signalled = signal
-    process.kill(-child.pid, 'SIGKILL')
+    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
   }
   for (const signal of SIGNALS) process.once(signal, end)
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text))
   const [code] = await once(child, 'close').catch((error) => [error.message])
-  if (signalled !== null) process.exit(128 + constants.signals[signalled])
+  if (signalled !== undefined) process.exit(128 + constants.signals[signalled])
   for (const signal of SIGNALS) process.off(signal, end)
   return { failed: code !== 0, output: typeof code === 'string' ? code : output.trim() }
 }
 
 /** Runs a command and shows on one line what it is for and how long it took. */
-async function runStep(what, command, args) {
+async function runStep(what: string, command: string, args: readonly string[]) {
   process.stderr.write(`${what} …`)
   const begin = performance.now()
   const { failed, output } = await run(command, args)
@@ -81,8 +68,11 @@ function isInstalled() {
 
 /** @returns whether there was anything to install */
 async function install() {
-  const lock = hash(`${process.platform} ${process.arch} ${readFileSync(join(ROOT, 'package-lock.json'), 'utf8')}`)
-  if (stamp().lock === lock && isInstalled()) return false
+  const lock = hash(
+    'sha256',
+    `${process.platform} ${process.arch} ${readFileSync(join(ROOT, 'package-lock.json'), 'utf8')}`,
+  )
+  if (existsSync(STAMP) && readFileSync(STAMP, 'utf8') === lock && isInstalled()) return false
   rmSync(STAMP, { force: true })
   // Without a network `npm ci` would retry for minutes. With --offline it may succeed from its cache.
   const ping = await run('npm', ['ping', ...QUIET, '--fetch-retries=0', '--fetch-timeout=10000'])
@@ -98,7 +88,7 @@ async function install() {
   if (failed && NO_NETWORK.test(output))
     fail('The packages could not be downloaded, because npm reaches no registry. Check the network and try again.')
   if (failed) fail(`npm ci failed:\n${output}`)
-  writeFileSync(STAMP, JSON.stringify({ lock }))
+  writeFileSync(STAMP, lock)
   return true
 }
 

@@ -1,12 +1,8 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 
-/**
- * Sets the version of all packages: in their manifests, in what they ask of each other, in package-lock.json, and where
- * a page shows it. `npm version` would leave the exact versions by which the packages depend on each other.
- */
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+// Sets the version in package.json, in package-lock.json, in the sources, and where a page shows it.
+const ROOT = dirname(import.meta.dirname)
 
 /** Priests tell this version in their status. */
 const RELEASE = 'packages/wire/src/release.ts'
@@ -21,19 +17,14 @@ if (!new RegExp(`^${VERSION}$`).test(version) || more.length > 0) {
   process.exit(2)
 }
 
-const read = (path) => readFileSync(join(ROOT, path), 'utf8')
-const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
-const folders = ['', ...workspaces]
-const manual = readdirSync(join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'))
-const pages = ['README.md', ...manual.map((name) => join('docs', name))]
+const pages = globSync(['README.md', 'docs/**/*.md'], { cwd: ROOT })
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
+/** Both JSON files state the version directly behind the name. */
+const STATED = new RegExp(`(?<="name": "paxon",\\s+"version": ")${VERSION}`, 'g')
 
 // All files are read before one is written, so that one which cannot be read leaves the others as they were.
 const texts = [
-  ...folders.map((folder) => changedJson(join(folder, 'package.json'), setInManifest)),
-  changedJson('package-lock.json', (lock) => {
-    lock.version = version
-    for (const folder of folders) setInManifest(lock.packages[folder])
-  }),
+  ...['package.json', 'package-lock.json'].map((path) => ({ path, text: read(path).replace(STATED, version) })),
   { path: RELEASE, text: read(RELEASE).replace(new RegExp(VERSION), version) },
   ...pages.map((path) => ({ path, text: read(path).replace(SHOWN, version) })),
 ]
@@ -41,16 +32,4 @@ for (const { path, text } of texts) {
   if (text === read(path)) continue
   writeFileSync(join(ROOT, path), text)
   console.log(path)
-}
-
-function changedJson(path, change) {
-  const json = JSON.parse(read(path))
-  change(json)
-  return { path, text: `${JSON.stringify(json, null, 2)}\n` }
-}
-
-function setInManifest(manifest) {
-  manifest.version = version
-  for (const name of Object.keys(manifest.dependencies ?? {}))
-    if (name.startsWith('@paxon/')) manifest.dependencies[name] = version
 }

@@ -10,7 +10,7 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
  */
 
 /** Why a file, or a test whose name matches, cannot pass outside of a browser. */
-const FILES_LEFT_OUT = [
+const FILES_LEFT_OUT: readonly (readonly [RegExp, string])[] = [
   [/^idlharness\./, 'it checks the global classes of a browser'],
   [/^secure-context\./, 'it checks the global classes of a browser'],
   [/^storage-buckets\./, 'it needs the storage buckets of a browser'],
@@ -19,7 +19,16 @@ const NEEDS_WORKER = /\bWorker is not defined/
 const FILE_MS = 60_000
 const PASSED = 0
 
-async function runAll(root) {
+interface Result {
+  readonly name: string
+  readonly status: number | null
+  readonly message: string
+}
+
+/** The harness defines this global. */
+declare function add_completion_callback(done: (tests: Result[], harness: Result) => void): void
+
+async function runAll(root: string) {
   const files = readdirSync(join(root, 'web-locks')).filter((name) => name.endsWith('.https.any.js'))
   const count = { passed: 0, failed: 0, 'need a worker': 0 }
   for (const file of files.sort()) {
@@ -41,11 +50,11 @@ async function runAll(root) {
 }
 
 /** Each file has a thread and a parliament of its own, since it has globals and leaves locks behind. */
-async function resultsOf(root, file) {
-  const worker = new Worker(new URL(import.meta.url), { workerData: { root, file } })
+async function resultsOf(root: string, file: string) {
+  const worker = new Worker(import.meta.filename, { workerData: { root, file } })
   let timer: NodeJS.Timeout | undefined
-  const results = await new Promise((done) => {
-    const fail = (message) => done([{ name: 'the whole file', status: null, message }])
+  const results = await new Promise<Result[]>((done) => {
+    const fail = (message: string) => done([{ name: 'the whole file', status: null, message }])
     timer = setTimeout(fail, FILE_MS, `no end after ${FILE_MS} ms`)
     worker.once('message', done).once('error', (error) => fail(String(error)))
   })
@@ -54,21 +63,21 @@ async function resultsOf(root, file) {
   return results
 }
 
-async function runFile({ root, file }) {
+async function runFile({ root, file }: { root: string; file: string }) {
   const { TestParliament } = await import('@paxon/simulator')
   const citizen = await (await TestParliament.start()).connect()
   Object.defineProperty(globalThis, 'navigator', { value: { locks: citizen.locks } })
   Object.assign(globalThis, { self: globalThis, location: { pathname: `/web-locks/${file}` } })
   // A browser only prints these, and some tests leave requests behind that reject.
   process.on('unhandledRejection', () => {})
-  const run = (path) => runInThisContext(readFileSync(path, 'utf8'), { filename: path })
+  const run = (path: string) => runInThisContext(readFileSync(path, 'utf8'), { filename: path })
   run(join(root, 'resources/testharness.js'))
-  globalThis.add_completion_callback((tests, harness) => {
+  add_completion_callback((tests, harness) => {
     const results = harness.status === PASSED ? tests : [...tests, { ...harness, name: 'the harness' }]
-    parentPort.postMessage(results.map(({ name, status, message }) => ({ name, status, message })))
+    parentPort?.postMessage(results.map(({ name, status, message }) => ({ name, status, message })))
   })
   const path = join(root, 'web-locks', file)
-  for (const [, script] of readFileSync(path, 'utf8').matchAll(/^\/\/ META: script=(\S+)/gm))
+  for (const [, script = ''] of readFileSync(path, 'utf8').matchAll(/^\/\/ META: script=(\S+)/gm))
     run(script.startsWith('/') ? join(root, script) : join(root, 'web-locks', script))
   run(path)
 }

@@ -1,10 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { COMMON_FLAGS } from '../packages/parliament/src/command-line.ts'
 import { COMMANDS } from '../packages/parliament/src/command-list.ts'
+import type { Command } from '../packages/parliament/src/define-command.ts'
+import type { Setting } from '../packages/parliament/src/input/settings.ts'
 import { libraryPage } from './library-page.ts'
 
-// Writes docs/reference/LIBRARY.md, and the blocks of help in COMMANDS.md, from the declarations in the built packages,
-// so build first. With --check it writes nothing, and fails if a page is not current.
+// Writes the blocks of help in docs/reference/COMMANDS.md, and LIBRARY.md from the built declarations, so build first.
+// With --check it writes nothing, and fails if a page is not current.
+
+/** A flag, and its line in a table. */
+interface Row {
+  readonly name: string
+  readonly line: string
+}
 
 const FOLDER = new URL('../docs/reference/', import.meta.url)
 const RUN = 'npm run reference'
@@ -13,7 +21,7 @@ const SHARED_FROM = 3
 /** A block names its commands, and each command must be in exactly one. */
 const HELP = /(<!-- help( with examples)?: (.*) -->\n)[\s\S]*?(<!-- end of help -->)/g
 
-const textOf = (name) => readFileSync(new URL(name, FOLDER), 'utf8').replaceAll('\r\n', '\n')
+const textOf = (name: string) => readFileSync(new URL(name, FOLDER), 'utf8').replaceAll('\r\n', '\n')
 const PAGES = {
   'COMMANDS.md': withHelp(textOf('COMMANDS.md'), await allCommands()),
   'LIBRARY.md': `<!-- Do not edit this page: "${RUN}" writes it from the code. -->\n\n${libraryPage()}\n`,
@@ -27,12 +35,13 @@ for (const [name, text] of Object.entries(PAGES)) {
   }
 }
 
-function withHelp(page, commands) {
+function withHelp(page: string, commands: readonly Command[]) {
   const shared = sharedRows(commands.flatMap(flagRows))
   const left = new Map(commands.map((command) => [nameOf(command), command]))
-  const take = (name) => {
+  const take = (name: string) => {
     const command = left.get(name)
-    if (!left.delete(name)) throw new Error(`COMMANDS.md names "${name}" twice, or there is no such command.`)
+    if (command === undefined) throw new Error(`COMMANDS.md names "${name}" twice, or there is no such command.`)
+    left.delete(name)
     return command
   }
   const filled = page.replace(HELP, (_, begin, hasExamples, names, end) => {
@@ -44,9 +53,13 @@ function withHelp(page, commands) {
   return filled
 }
 
-function commonFlags(shared) {
-  const common = Object.entries(COMMON_FLAGS).map(([name, { alias, type, describe }]) =>
-    flagRow(name, { describe, kind: type === 'boolean' ? 'switch' : 'value' }, alias),
+function commonFlags(shared: readonly Row[]) {
+  const common = Object.entries(COMMON_FLAGS).map(([name, flag]) =>
+    flagRow(
+      name,
+      { ...flag, kind: flag.type === 'boolean' ? 'switch' : 'value' },
+      'alias' in flag ? flag.alias : undefined,
+    ),
   )
   return [
     'Every command takes `--version`, and these:',
@@ -56,29 +69,30 @@ function commonFlags(shared) {
   ]
 }
 
-function nameOf({ usage }) {
+function nameOf({ usage }: Command) {
   return usage.replace(/ [<[].*/, '')
 }
 
 /** The commands in the order of their list. The usage of one in a group begins with the name of the group. */
-async function allCommands() {
+async function allCommands(): Promise<Command[]> {
   const groups = COMMANDS.map(async ({ usage, load }) => {
     const loaded = await load()
-    return Array.isArray(loaded) ? loaded.map((each) => ({ ...each, usage: `${usage} ${each.usage}` })) : loaded
+    return 'usage' in loaded ? [loaded] : loaded.map((each) => ({ ...each, usage: `${usage} ${each.usage}` }))
   })
   return (await Promise.all(groups)).flat()
 }
 
 /** Describes the commands of one section. A flag names its commands, unless all of them take it. */
-function helpOf(commands, shared, hasExamples) {
-  const isShared = (row) => shared.some(({ line }) => line === row.line)
+function helpOf(commands: readonly Command[], shared: readonly Row[], hasExamples: boolean) {
+  const isShared = (row: Row) => shared.some(({ line }) => line === row.line)
   const rows = [...new Map(commands.flatMap(flagRows).map((row) => [row.line, row])).values()]
-  const takersOf = (row) => {
+  const takersOf = (row: Row) => {
     const takers = commands.filter((command) => flagRows(command).some(({ line }) => line === row.line))
     return takers.length === commands.length ? '' : takers.map(nameOf).join(', ')
   }
   const own = rows.filter((row) => !isShared(row))
   const labelled = own.map((row) => ({
+    ...row,
     line: takersOf(row) === '' ? row.line : row.line.replace(/ \|$/, ` (${takersOf(row)}) |`),
   }))
   const common = rows.filter(isShared)
@@ -95,35 +109,39 @@ function helpOf(commands, shared, hasExamples) {
   ]
 }
 
-function usageOf({ usage, program = [], describe, args = {} }) {
+function usageOf({ usage, program, describe, args = {} }: Command) {
   const lines = Object.entries(args).map(([name, what]) => `  - \`${name}\`: ${plain(what)}`)
-  return [`- \`parliament ${[usage, program].flat().join(' ')}\`: ${plain(describe)}.`, ...lines].join('\n')
+  return [`- \`parliament ${[usage, program ?? []].flat().join(' ')}\`: ${plain(describe)}.`, ...lines].join('\n')
 }
 
-function flagRows({ settings, aliases = {} }) {
-  const letterOf = (name) => Object.keys(aliases).find((letter) => aliases[letter] === name)
+function flagRows({ settings, aliases = {} }: Command) {
+  const letterOf = (name: string) => Object.keys(aliases).find((letter) => aliases[letter] === name)
   return Object.entries(settings).map(([name, setting]) => flagRow(name, setting, letterOf(name)))
 }
 
-function flagRow(name, { kind, describe, env, defaultText = '' }, letter) {
-  const value = { switch: '', 'optional value': ' [VALUE]' }[kind] ?? ' VALUE'
+function flagRow(
+  name: string,
+  { kind, describe, env, defaultText = '' }: Pick<Setting<unknown>, 'kind' | 'describe' | 'env' | 'defaultText'>,
+  letter: string | undefined,
+): Row {
+  const value = { switch: '', 'optional value': ' [VALUE]', value: ' VALUE', list: ' VALUE' }[kind]
   const flag = `${letter === undefined ? '' : `\`-${letter}\`, `}\`--${name}${value}\``
   const cells = [flag, env === undefined ? '' : `\`${env}\``, plain(defaultText), plain(describe)]
   return { name, line: `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |` }
 }
 
 /** Where commands give one name several meanings, only the most frequent one is shared. */
-function sharedRows(rows) {
-  const count = (row) => rows.filter(({ line }) => line === row.line).length
+function sharedRows(rows: readonly Row[]) {
+  const count = (row: Row) => rows.filter(({ line }) => line === row.line).length
   const frequent = rows.filter((row) => count(row) >= SHARED_FROM).sort((a, b) => count(b) - count(a))
   return frequent.filter((row, at) => frequent.findIndex(({ name }) => name === row.name) === at)
 }
 
-function table(rows) {
+function table(rows: readonly Row[]) {
   return ['| flag | variable | default | meaning |', '|---|---|---|---|', ...rows.map(({ line }) => line)].join('\n')
 }
 
 /** Keeps Markdown from reading a text of the help as HTML or emphasis, or an example address as a link. */
-function plain(text) {
+function plain(text: string) {
   return text.replace(/[<*]/g, '\\$&').replace(/https?:\/\/[\w.:-]*\w/g, '`$&`')
 }

@@ -37,7 +37,7 @@ jobs:
       # The oldest supported Node.
       - uses: actions/setup-node@v7
         with:
-          node-version: "26.1.0"
+          node-version: "26.6.0"
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.

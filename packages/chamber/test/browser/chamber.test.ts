@@ -11,13 +11,9 @@ import { accessibilityFaults, inBrowser } from './in-browser.ts'
 const ROOT = join(__dirname, '../../../..')
 const TOUR_MS_MAX = 120_000
 const folder = mkdtempSync(join(tmpdir(), 'parliament-chamber-'))
-const site = join(folder, 'site')
+const site = join(ROOT, 'dist/site')
 
 jest.setTimeout(120_000)
-
-beforeAll(() => {
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.ts'), site])
-})
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 

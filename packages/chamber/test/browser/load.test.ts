@@ -1,9 +1,6 @@
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { chamberPages } from '@paxon/god'
 import type { Connection } from '@paxon/messenger'
@@ -16,7 +13,7 @@ import { inBrowser } from './in-browser.ts'
 const ROOT = join(__dirname, '../../../..')
 const RATE = 2_000
 const BATCH_MS = 20
-const site = mkdtempSync(join(tmpdir(), 'parliament-chamber-'))
+const site = join(ROOT, 'dist/site')
 
 /** Runs in the page. Each drawing makes one table, that of the priests. */
 const COUNTING = `{
@@ -73,13 +70,9 @@ class SteadyPriest {
 }
 
 jest.setTimeout(120_000)
-beforeAll(() => void execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.ts'), site]))
 /** Closes the servers, also after a failure: jest would not end while they listen. */
 let stop = async () => {}
-afterAll(async () => {
-  await stop()
-  rmSync(site, { recursive: true, force: true })
-})
+afterAll(() => stop())
 
 const isHere = ({ hostname }: URL): boolean => hostname === '127.0.0.1'
 

@@ -22,7 +22,7 @@ const FLOOD = ['export/run.js', 'jobs-2', 2, "put('exports/' + count, 'x'.repeat
 const browser = await launchBrowser()
 try {
   const tour = await browser.newPage({ viewport: { width: 1_280, height: 760 }, reducedMotion: 'reduce' })
-  await tour.goto(new URL('../../dist/site/index.html#tour=rivals&step=25', import.meta.url).href)
+  await tour.goto(new URL('../../../../dist/site/index.html#tour=rivals&step=25', import.meta.url).href)
   await tour.screenshot({ path: join(DOCS, 'chamber.png'), animations: 'disabled' })
   await tour.close()
   await withParliament({ count: 3 }, async (cluster, page) => {

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { type Citizen, InvalidValue, type JsonKeys, type StandardSchema } from '@paxon/citizen'
+import { type Citizen, InvalidValue, type StandardSchema } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import * as v from 'valibot'
 import { z } from 'zod'
@@ -355,41 +355,6 @@ test('a service that may only read can use atomically, also where a decree has t
   expect(await settled(island, write)).toMatchObject({ code: 'FORBIDDEN', outcome: 'none' })
   island.closeCitizens()
 })
-
-/** `npm run types` checks what follows. Nothing of it runs. */
-type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
-declare function typeOf<Actual>(value: Actual): { is<Expected>(same: Same<Actual, Expected>): void }
-declare function callOf<Wanted extends unknown[], Given extends unknown[]>(
-  call: (...wanted: Wanted) => unknown,
-  ...given: Given
-): { compiles(does: Given extends Wanted ? true : false): void }
-
-export async function types(citizen: Citizen): Promise<void> {
-  const flags = citizen.json('flags/', z.object({ on: z.boolean() }))
-  const got = await flags.get('dark')
-  typeOf(got.value).is<{ on: boolean } | null>(true)
-  if (got.version !== null) typeOf(got.value).is<{ on: boolean }>(true)
-  const live: ReadonlyMap<string, { on: boolean }> = flags.mirror()
-  typeOf(flags.mirror().get('dark')).is<ReturnType<typeof live.get>>(true)
-  for await (const { value } of flags.list()) typeOf(value).is<{ on: boolean }>(true)
-  typeOf(citizen.json('n/', v.pipe(v.string(), v.transform(Number)))).is<JsonKeys<string, number>>(true)
-  typeOf(citizen.json('n/', z.string().transform(Number))).is<JsonKeys<string, number>>(true)
-  typeOf(citizen.json<number[]>('n/')).is<JsonKeys<number[]>>(true)
-  typeOf(citizen.json('n/')).is<JsonKeys<unknown>>(true)
-  typeOf(await flags.atomically(async (tx) => (await tx.get('dark')).value?.on)).is<boolean | undefined>(true)
-  callOf(flags.put, 'dark', { on: true }).compiles(true)
-  callOf(flags.put, 'dark', { on: 'yes' }).compiles(false)
-  callOf(citizen.json('flags/', v.object({ on: v.boolean() })).put, 'dark', {}).compiles(false)
-  callOf(flags.cas, 'dark', { if: { on: false }, to: { on: true } }).compiles(true)
-  callOf(flags.cas, 'dark', { if: 'on', to: { on: true } }).compiles(false)
-  callOf(flags.update, 'dark', () => true).compiles(false)
-  callOf(citizen.json<number>, 'n/', z.number()).compiles(true)
-  callOf(citizen.json<number>, 'n/', z.string()).compiles(false)
-  await citizen.atomically((tx) => {
-    callOf(flags.in(tx).put, 'dark', 1).compiles(false)
-    callOf(tx.put, 'ada', 1).compiles(false)
-  })
-}
 
 test('no part of the error for a value that is not JSON shows that value', async () => {
   const { ada, soon } = await twoPrograms()

@@ -30,7 +30,8 @@ export class NodeDisk implements Disk {
 
   makeFolder(folder: string): void {
     if (process.platform === 'win32') throw notOnWindows()
-    if (Number.parseFloat(process.versions.node) < 26.1) throw nodeTooOld()
+    const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+    if (major < 26 || (major === 26 && minor < 6)) throw nodeTooOld()
     const path = this.absolute(folder)
     const above = dirname(path)
     if (!isFolder(path)) {
@@ -312,7 +313,7 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
 
 /** An older Node has no `frsize`, so a priest would never notice that its disk is nearly full. */
 const nodeTooOld = () =>
-  new ParliamentError('USAGE', `priests need Node 26.1 or later, and this is ${process.versions.node}: upgrade Node`)
+  new ParliamentError('USAGE', `priests need Node 26.6 or later, and this is ${process.versions.node}: upgrade Node`)
 
 const notOnWindows = () =>
   new ParliamentError(

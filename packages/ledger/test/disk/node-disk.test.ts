@@ -377,13 +377,13 @@ describe('on another system', () => {
     spy.mockRestore()
   })
 
-  test.each(['24.16.0', '26.0.0'])('on Node %s a priest is refused before anything is written', (node) => {
-    const refusal = expect.objectContaining({ code: 'USAGE', message: expect.stringContaining('26.1') })
+  test.each(['24.16.0', '26.0.0', '26.5.1'])('on Node %s a priest is refused before anything is written', (node) => {
+    const refusal = expect.objectContaining({ code: 'USAGE', message: expect.stringContaining('26.6') })
     on('versions', { node }, (disk) => expect(() => disk.makeFolder(`${root}/alpha`)).toThrow(refusal))
     expect(fs.readdirSync(root)).toEqual([])
   })
 
-  test.each(['26.1.0', '26.10.0', '27.0.0'])('on Node %s a priest gets its folder', (node) => {
+  test.each(['26.6.0', '26.15.0', '27.0.0'])('on Node %s a priest gets its folder', (node) => {
     on('versions', { node }, (disk) => disk.makeFolder(`${root}/alpha`))
     expect(fs.readdirSync(root)).toEqual(['alpha'])
   })

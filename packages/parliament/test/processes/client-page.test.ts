@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 /** The examples of the manual and the docstrings, and the public types, as a strict TypeScript project sees them. */
 
 const ROOT = resolve(__dirname, '../../../..')
-const BUILT = join(ROOT, 'packages/parliament/dist')
+const BUILT = join(ROOT, 'dist')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const COMPILES_MS = 120_000
 
@@ -36,7 +36,7 @@ function docstringExamples(): Record<string, string> {
     for (const path of readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter((p) => p.endsWith('.ts'))) {
       const text = readFileSync(join(sources, path), 'utf8')
       const exported = [...text.matchAll(/^export (?:async )?(?:class|const|function) (\w+)/gm)].map(([, each]) => each)
-      const built = join(ROOT, 'packages', name, 'dist', path.replace(/\.ts$/, '.js'))
+      const built = join(BUILT, 'types', name, path.replace(/\.ts$/, '.js'))
       for (const { 1: example = '', index } of text.matchAll(/@example (.*?)(?:\*\/|\n *\* @)/gs)) {
         const line = text.slice(0, index).split('\n').length
         modules[`${name}-${path.replaceAll('/', '-')}-${line}.ts`] = `import { ${exported.join()} } from '${built}'
@@ -51,7 +51,7 @@ declare const parliament: import('paxon').TestParliament
 
 const TYPES = `
 import * as paxon from 'paxon'
-import { audit } from '@paxon/archive'
+import { audit } from '${BUILT}/types/archive/index.js'
 declare const citizen: paxon.Citizen, priest: paxon.Priest, lease: paxon.Lease
 
 await paxon.Citizen.connect({ at: 'ws://alpha:4701', secret: process.env.SECRET })
@@ -109,12 +109,13 @@ beforeAll(async () => {
     target: 'es2023',
     module: 'nodenext',
     types: ['node'],
-    paths: { paxon: [join(BUILT, 'library.d.ts')], 'paxon/*': [join(BUILT, 'entries/*.d.ts')] },
+    paths: { paxon: [join(BUILT, 'index.d.mts')], 'paxon/*': [join(BUILT, 'entries/*.d.mts')] },
   }
   const files = {
     ...examples,
     'client.ts': CLIENT,
     'types.ts': TYPES,
+    'typed-keys.ts': readFileSync(join(__dirname, 'typed-keys-program.ts'), 'utf8'),
     'package.json': '{ "type": "module" }',
     'tsconfig.json': JSON.stringify({ compilerOptions }),
   }
@@ -142,7 +143,7 @@ test(
   async () => {
     const program = readFileSync(join(folder, 'client.js'), 'utf8')
     const built = (_: string, entry = '') =>
-      `'${pathToFileURL(join(BUILT, entry ? `entries${entry}.js` : 'library.js'))}'`
+      `'${pathToFileURL(join(BUILT, entry ? `entries${entry}.js` : 'index.js'))}'`
     writeFileSync(join(folder, 'run.js'), program.replace(/'paxon(\/[a-z-]+)?'/g, built))
     const said = [...CLIENT.matchAll(/\/\/ → (.*)/g)].map(([, line]) => `${line}\n`)
     expect(await node('run.js')).toEqual({ isDone: true, stdout: said.join(''), stderr: '' })

@@ -102,7 +102,7 @@ describe('long commands', () => {
 })
 
 test('in the process of a priest, short-lived buffers do not make V8 mark the heap', () => {
-  const module = pathToFileURL(join(THIS_BUILD, 'packages/parliament/dist/serving/young-buffers.js'))
+  const module = pathToFileURL(join(THIS_BUILD, 'packages/parliament/src/serving/young-buffers.ts'))
   const program = `import { collectYoungBuffersCheaply } from '${module}'
     collectYoungBuffersCheaply()
     globalThis.store = Array.from({ length: 1e6 }, (_, n) => ({ n }))

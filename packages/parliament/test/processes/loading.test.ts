@@ -85,10 +85,10 @@ test('a bundler finds in the library neither the commands nor a URL that webpack
 })
 
 test.each([
-  ['24.16.0', /^parliament: Node v.* too old.* 26\.1/],
-  ['26.0.0', /too old/],
-  ['26.1.0', /^\d/],
-  ['26.10.0', /^\d/],
+  ['24.16.0', /^parliament: Node v.* too old.* 26\.6/],
+  ['26.5.1', /too old/],
+  ['26.6.0', /^\d/],
+  ['26.15.0', /^\d/],
   ['27.0.0', /^\d/],
 ])('the command line checks the version of Node: %s', async (value, printed) => {
   writeFileSync(join(folder, 'old.cjs'), `Object.defineProperty(process.versions, 'node', { value: '${value}' })`)

@@ -82,7 +82,7 @@ test('god and a priest work and end while another process keeps making their pip
 })
 
 test('what a server prints reaches a slow reader whole, and the next reader of a named pipe too', () => {
-  const output = join(__dirname, '../../dist/output/print-and-exit-codes.js')
+  const output = join(__dirname, '../../src/output/print-and-exit-codes.ts')
   const program = `
     import { once } from 'node:events'
     import { closeSync, constants, openSync, readSync } from 'node:fs'
