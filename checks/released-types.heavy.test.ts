@@ -65,7 +65,7 @@ function errorsIn(files: readonly string[], options = {}): string[] {
 
 test('a program for browsers compiles without the types of Node', () => {
   programOf()
-  writeFileSync(join(folder, 'page.ts'), "export * from 'paxon/client'")
+  writeFileSync(join(folder, 'page.ts'), "export * from '../../../dist/types/citizen/index.js'")
   const options = { skipLibCheck: false, module: 'esnext', lib: ['es2023', 'dom'], types: [] }
   expect(errorsIn(['page.ts'], options)).toEqual([])
 })

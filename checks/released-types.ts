@@ -65,11 +65,6 @@ export function writePrograms(released: string, present: string): string[] {
   for (const entry of [...entries, 'parliament/library.d.ts'])
     for (const declared of exportsOf(moduleAt(join(released, entry))))
       exported.set(declared.node, { ...declared, entry: join(present, entry) })
-  const deprecated = ['', '-browser']
-    .flatMap((end) => exportsOf(moduleAt(join(released, `parliament/library-deprecated${end}.d.ts`))))
-    .map(({ node }) => node)
-  // Deprecated names may be removed, so a program spells those types out.
-  for (const node of deprecated) exported.delete(node)
   const files = [...exported.values()].flatMap((subject) =>
     (['named', 'spelt-out'] as const).flatMap((style) => {
       const { name, module, entry } = subject
