@@ -44,7 +44,7 @@ test('messages, docstrings and alerts name pages and headings that exist', () =>
 })
 
 describe('each rule finds its violations:', () => {
-  const OF_THE_PAST = 'the manual mentions no release before 0.14.0 and no feature level below 9'
+  const OF_THE_PAST = 'the manual mentions no release before 0.15.0 and no feature level below 10'
   const brokenRules = (path: string, text: string) =>
     rules('/srv/paxon/clone').flatMap((rule) =>
       rule.appliesTo(path) ? rule.violations(text).map(() => rule.name) : [],
@@ -55,12 +55,12 @@ describe('each rule finds its violations:', () => {
     ['no paths of one machine', 'docs/a.md', 'see /srv/paxon/notes.md'],
     ['no paths of one machine', 'docs/a.md', 'cd /home/ada/paxon'],
     ['no paths of one machine', 'scripts/start', 'cd /Users/ada'],
-    [OF_THE_PAST, 'docs/a.md', 'Priests of 0.13.0 lack it.'],
+    [OF_THE_PAST, 'docs/a.md', 'Priests of 0.14.0 lack it.'],
     [OF_THE_PAST, 'docs/a.md', 'at priests before 0.6, which'],
     [OF_THE_PAST, 'README.md', 'below feature level 4'],
-    [OF_THE_PAST, 'docs/a.md', 'from [feature level](b.md) 8 on'],
-    [OF_THE_PAST, 'docs/a.md', 'Below [feature level](b.md) 9, it fails.'],
-    [OF_THE_PAST, 'deploy/a.yml', 'PARLIAMENT_HOLD_LEVEL=8'],
+    [OF_THE_PAST, 'docs/a.md', 'from [feature level](b.md) 9 on'],
+    [OF_THE_PAST, 'docs/a.md', 'Below [feature level](b.md) 10, it fails.'],
+    [OF_THE_PAST, 'deploy/a.yml', 'PARLIAMENT_HOLD_LEVEL=9'],
     ['no address of a registry', '.npmrc', 'registry=http://localhost:4873'],
     ['no address of a registry', 'package-lock.json', '"resolved": "https://example.org/ws.tgz"'],
     ['no address of a registry', 'README.md', `npm reads registry.${'npmjs'}.org`],

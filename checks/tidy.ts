@@ -18,13 +18,13 @@ const USUAL_FOLDER =
 const OTHER_NAMES =
   /(?:parliament's|cluster's|shared)(?: own)? secret|secret of the parliament|(?<!A )priests? (?:is|are|was|were) (?:down|away)|missing priest/g
 
-/** A release before 0.14.0, or a feature level below 9. Addresses and other programs' versions do not match. */
+/** A release before 0.15.0, or a feature level below 10. Addresses and other programs' versions do not match. */
 const OF_THE_PAST = new RegExp(
   [
-    /(?<![\w.-])0\.(?:[1-9]|1[0-3])\.\d+(?!\.?\d)/,
-    /\b(?:before|since|release|version) 0\.(?:\d|1[0-3])\b(?!\.\d| ?(?:m?s\b|%))/,
-    /(?:\blevels?|_LEVEL)(?:"|\]\([^)]*\))?[ =:]+[1-8]\b(?!\.\d)/,
-    /\bbelow \[?(?:feature )?level(?:\]\([^)]*\))? 9\b/,
+    /(?<![\w.-])0\.(?:[1-9]|1[0-4])\.\d+(?!\.?\d)/,
+    /\b(?:before|since|release|version) 0\.(?:\d|1[0-4])\b(?!\.\d| ?(?:m?s\b|%))/,
+    /(?:\blevels?|_LEVEL)(?:"|\]\([^)]*\))?[ =:]+[1-9]\b(?!\.\d)/,
+    /\bbelow \[?(?:feature )?level(?:\]\([^)]*\))? 10\b/,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -85,7 +85,7 @@ export function rules(root: string): Rule[] {
     },
     {
       // LIBRARY and COMMANDS have the public docstrings and the texts of --help.
-      name: 'the manual mentions no release before 0.14.0 and no feature level below 9',
+      name: 'the manual mentions no release before 0.15.0 and no feature level below 10',
       appliesTo: (path) => /\.md$|^deploy\//.test(path) && !PAGES_OF_THE_PAST.test(path),
       violations: (text) => matches(OF_THE_PAST)(withoutLevels(text)),
     },

@@ -81,7 +81,7 @@ async function clientOf(side) {
   const entry = (/** @type {number} */ n) => ({ key: encoded(keyOf(n)), value: encoded(VALUE) })
   return {
     put: (/** @type {number} */ n) => post(put, entry(n)),
-    // etcd and priests of 0.14.0 ignore the header.
+    // etcd ignores the header.
     keyedPut: (/** @type {number} */ n) => post(put, entry(n), { 'idempotency-key': randomUUID() }),
     get: (/** @type {number} */ n) => post(get, { key: encoded(keyOf(n)) }),
     stop: () => agent.destroy(),

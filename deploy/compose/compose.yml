@@ -4,7 +4,7 @@
 #
 # parliament.env names this machine, as in PARLIAMENT_HOST=a.example.org. The charter belongs to user 1000.
 # The charter must keep its owner when you copy a changed one: docs/operations/SECURITY.md has the line for rsync.
-# parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=9.
+# parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=10.
 name: parliament
 
 x-process: &process

@@ -93,7 +93,7 @@ class Lock:
     Threads may share a Lock, and then get it in order of arrival. It is not reentrant.
 
     urls is one address or a list of them. Requests carry the bearer token, so they go through the proxies of the
-    environment (http_proxy, https_proxy) only with use_proxy=True. The parliament needs feature level 10.
+    environment (http_proxy, https_proxy) only with use_proxy=True.
     """
 
     # Seconds after which the next priest is asked, at most. A repeated request keeps its place in the lock's queue.
@@ -155,8 +155,6 @@ class Lock:
             try:
                 return self._until(end, lambda: self._acquire(key, end))
             except Refused as refusal:
-                if refusal.code == "BAD_REQUEST" and "feature level" in str(refusal):
-                    refusal.args = (f"The parliament's level is too low for this lock's Idempotency-Key: {refusal}",)
                 if refusal.code not in ("LOCKED", "LEASE_ENDED") or time.monotonic() >= end:
                     raise
             except BaseException as error:  # Such as KeyboardInterrupt. Hanging up would leave our place for a TTL.

@@ -68,15 +68,6 @@ export const ANSWERS = [
     test: ['packages/law/test/executor/voiding.test.ts', 'a void number is never applied'],
   },
   {
-    name: 'voiding-at-level-9',
-    edit: [
-      'packages/priest/src/requests/request-table.ts',
-      'asked.body.length > 0) return VOIDING_LEVEL',
-      'false) return 0',
-    ],
-    test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'refuses a list of numbers'],
-  },
-  {
     name: 'rerun-after-unknown',
     edit: [
       'packages/citizen/src/keys/atomically.ts',

@@ -1,4 +1,13 @@
-import { encodeEnvelope, firstStateOf, isRenewal, isVoiding, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
+import {
+  encodeEnvelope,
+  firstStateOf,
+  isRenewal,
+  isVoiding,
+  KeyValueLaw,
+  LawExecutor,
+  LIVE_LEVEL,
+  readQuestion,
+} from '@paxon/law'
 import { type Connection, type Listener, MemoryNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
   CITIZEN_VERSIONS,
@@ -38,7 +47,7 @@ export class FakeParliament {
   /** When each lease was renewed last, for {@link endLeases}. */
   readonly #renewedAt = new Map<number, { readonly at: number; readonly ttl: number }>()
 
-  constructor(id = 'a'.repeat(32), level = 9) {
+  constructor(id = 'a'.repeat(32), level = LIVE_LEVEL) {
     this.#book = new LawExecutor(recordingLaw(this.executed), { seats: [], alpha: 1, level })
     this.id = id
   }

@@ -17,7 +17,7 @@ test.each<[string, ListedClient, Partial<Circumstances>, RegExp | null]>([
   ["a team's URL", clientOf(WRITER), { isTeam: true }, /rights of a team/],
   ['no majority', clientOf(WRITER), { hasMajority: false }, /without a majority/],
 ])('whether a limit helps: %s', (_, client, circumstances, why) => {
-  const page = { isTeam: false, hasSecret: true, hasMajority: true, level: 9, ...circumstances }
+  const page = { isTeam: false, hasSecret: true, hasMajority: true, level: 10, ...circumstances }
   expect(whyNoLimit(client, page)).toEqual(why && expect.stringMatching(why))
 })
 

@@ -438,7 +438,7 @@ export class Citizen implements Record<StepName, unknown> {
    * @param handle receives the pending changes, oldest first. It reads and writes as in {@link atomically}, and its
    * writes commit together with the cursor. It runs again after a lost lock, an abort, an error or a conflict.
    * @throws ParliamentError `STATE_GONE` if changes were lost and there is no `onGap`; `BAD_REQUEST` or `TOO_LARGE` if
-   * a single change needs more than 2,045 reads and writes (125 at feature level 9), does not fit in one decree, or
+   * a single change needs more than 2,045 reads and writes, does not fit in one decree, or
    * takes over twice `deadlineMs` three times in a row; others as {@link lead}.
    *
    * It also rejects with what `onGap` throws, or what `handle` throws for a single change, except for a transient

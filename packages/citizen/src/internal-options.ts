@@ -6,7 +6,7 @@
  */
 export const HELD_VIEW = Symbol('held view')
 
-/** Makes `list` and `page` give a `lifetime` to the keys that have a lease or a TTL, from feature level 10. */
+/** Makes `list` and `page` give a `lifetime` to the keys that have a lease or a TTL. */
 export const LIFETIMES = Symbol('lifetimes')
 
 /** Marks a watch that a priest relays to an HTTP caller, and the citizen through which it relays their calls. */

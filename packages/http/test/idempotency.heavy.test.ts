@@ -208,16 +208,13 @@ test('a conditional write that others have kept from passing can be repeated', a
   expect((await write()).status).toBe(200)
 })
 
-test.each<[string, HostOptions, RegExp]>([
-  ['at level 9', { holdLevel: 9 }, /level 10/],
-  ['with a subclass of the store', { law: new (class extends KeyValueLaw {})() }, /built-in/],
-])('%s the header is refused, and nothing is written', async (_, options, text) => {
-  const { ask, done, citizen } = await setUp(options, ['alpha'])
+test('with a subclass of the store the header is refused, and nothing is written', async () => {
+  const { ask, done, citizen } = await setUp({ law: new (class extends KeyValueLaw {})() }, ['alpha'])
   for (const [line, body] of [
     ['PUT /v1/keys/a', 'x'],
     ['POST /v1/lock', { name: 'l' }],
   ] as const)
-    expect(await ask('alpha', line, body, 'k')).toMatchObject(refused(400, 'BAD_REQUEST', text))
+    expect(await ask('alpha', line, body, 'k')).toMatchObject(refused(400, 'BAD_REQUEST', /built-in/))
   expect((await done(citizen.get('a'))).value).toBeNull()
 })
 

@@ -16,12 +16,6 @@ beforeAll(async () => {
 })
 afterAll(() => parliament.stop())
 
-// Plans are made as for level 9, so that a few hundred keys take several decrees.
-const { status } = Citizen.prototype
-Citizen.prototype.status = async function (options) {
-  return { ...(await status.call(this, options)), level: 9 }
-}
-
 const COMMANDS = {
   import: (prefix: string) => `import names.json --prefix ${prefix}`,
   'import without a prefix': () => 'import keys.json',
@@ -111,9 +105,9 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
   const prefix = `f${++folders}/`
   const cursor = `${prefix}mailer`
   // Each command needs enough keys for the second writer to get between its decrees.
-  const count = command === 'delete --prefix' ? 2_100 : isPlanned(command) ? 300 : 1_200
+  const count = command === 'delete --prefix' || isPlanned(command) ? 2_100 : 1_200
   await putQuickly(pairs(prefix, 0, count, 'old'))
-  const mistake = command === 'undo' ? await putQuickly(pairs(prefix, 100, 450, 'mistake')) : ''
+  const mistake = command === 'undo' ? await putQuickly(pairs(prefix, 100, 2_450, 'mistake')) : ''
   writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 100, 1.5 * count, 'new'))))
   writeFileSync('keys.json', JSON.stringify(Object.fromEntries(pairs(prefix, 100, 1.5 * count, 'new'))))
   const [handled, stop] = [[] as string[], new AbortController()]
@@ -178,7 +172,7 @@ test.each(Object.keys(COMMANDS) as (keyof typeof COMMANDS)[])(
 )
 
 test('the JSON of a sync whose second decree gets no answer has the line for the first, and the keys of the second', async () => {
-  const entries = pairs('', 0, 65, 'new')
+  const entries = pairs('', 0, 1_025, 'new')
   writeFileSync('names.json', JSON.stringify(Object.fromEntries(entries)))
   const { transact } = Citizen.prototype
   jest
@@ -191,7 +185,7 @@ test('the JSON of a sync whose second decree gets no answer has the line for the
   expect([code, error.outcome, result]).toMatchObject([
     3,
     'unknown',
-    { ok: false, written: 64, unknown: ['@lost/k64'] },
+    { ok: false, written: 1_024, unknown: [expect.stringMatching(/^@lost\/k/)] },
   ])
   expect(result.undo).toContain(' undo @lost/ ')
   expect(await runLine(result.undo.replace('parliament ', ''))).toMatchObject({ code: 0 })
@@ -211,7 +205,7 @@ async function run(line: string) {
 }
 
 test('an interrupted import begins no further writes, and names those that get no answer soon', async () => {
-  writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 0, 130, 'new'))))
+  writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 0, 2_050, 'new'))))
   const { transact } = Citizen.prototype
   const interrupted = async (prefix: string, write: typeof transact) => {
     jest.spyOn(Citizen.prototype, 'transact').mockImplementationOnce(function (this: Citizen, ...given) {
@@ -220,12 +214,12 @@ test('an interrupted import begins no further writes, and names those that get n
     })
     return JSON.parse((await run(`import names.json --prefix ${prefix} --sync --json`)).stdout).result
   }
-  expect(await interrupted('quick/', transact)).toMatchObject({ ok: false, written: 64, unknown: [] })
+  expect(await interrupted('quick/', transact)).toMatchObject({ ok: false, written: 1_024, unknown: [] })
   const hang: typeof transact = (_, options) =>
     new Promise((_, reject) =>
       options?.signal?.addEventListener('abort', () => reject(new ParliamentError('ABORTED', 'Aborted.', 'unknown'))),
     )
-  expect((await interrupted('hung/', hang)).unknown).toHaveLength(64)
+  expect((await interrupted('hung/', hang)).unknown).toHaveLength(1_024)
 })
 
 test('undo fails if a key that had a TTL keeps the value of the mistake, but not if that has deleted it', async () => {

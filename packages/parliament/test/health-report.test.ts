@@ -35,7 +35,7 @@ const line = (name: string, more: Partial<Told> = {}): Told => ({
   ballot: [1, 'beta'],
   passed: 10,
   applied: 10,
-  level: 9,
+  level: 10,
   law: LAW,
   lag: 0,
   seats: NAMES.map((name) => ({ name, present: true })),
@@ -118,11 +118,11 @@ test('without a decree it is unavailable however the priests look, and the line 
 })
 
 test.each([
-  [8, /level is 8.* from 9 on.*UPGRADES/],
-  [9, /stays 9 .* alpha$/],
-  [10, /risen to 10 .* alpha; .*level 10/],
+  [9, /level is 9.* from 10 on.*UPGRADES/],
+  [10, /stays 10 .* alpha$/],
+  [11, /risen to 11 .* alpha; .*level 11/],
 ])('a hold on the feature level is explained at level %d, and is no problem', (level, text) => {
-  const lines = NAMES.map((name) => line(name, { level, latestLevel: 10, ...(name === 'alpha' && { holdLevel: 9 }) }))
+  const lines = NAMES.map((name) => line(name, { level, latestLevel: 11, ...(name === 'alpha' && { holdLevel: 10 }) }))
   expect(judgeHealth(lines, { trial: PASSED })).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
 })
 

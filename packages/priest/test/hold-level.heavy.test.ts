@@ -60,6 +60,6 @@ test('a learner holds nothing, and follows the rise', async () => {
   await island.until(() => delta.status.level === LATEST_LEVEL && delta.status.president !== null)
 })
 
-test.each([0, 8, 9.5, Number.NaN])('holdLevel %d is refused, with the way forward', (holdLevel) => {
-  expect(() => new Priest({ name: 'alpha', dir: 'none', holdLevel })).toThrow(/holdLevel.* 9 .*UPGRADES/)
+test.each([0, 9, 10.5, Number.NaN])('holdLevel %d is refused, with the way forward', (holdLevel) => {
+  expect(() => new Priest({ name: 'alpha', dir: 'none', holdLevel })).toThrow(/holdLevel.* 10 .*UPGRADES/)
 })

@@ -68,7 +68,7 @@ test('a lone priest below the level tells its status, serves nothing else, and s
     () => citizen.get('a', { level: 'local' }),
     () => citizen.roll(),
   ]
-  for (const call of calls) expect(await failure(island, call())).toEqual(said('BEHIND', 'none', /level 8.*UPGRADES/))
+  for (const call of calls) expect(await failure(island, call())).toEqual(said('BEHIND', 'none', /level 9.*UPGRADES/))
   citizen.close()
 })
 

@@ -27,6 +27,8 @@ export type Notice =
   | { readonly event: 'readmits'; readonly name: Name; readonly birth: Birth; readonly number: number }
   /** The president proposes to raise the feature level of the parliament, as decree `number`. */
   | { readonly event: 'raises'; readonly level: number; readonly number: number }
+  /** The legislators `holders` keep the feature level below `least`, at which this priest begins to serve. */
+  | { readonly event: 'does not stand'; readonly holders: readonly Name[]; readonly least: number }
   | { readonly event: 'cannot readmit'; readonly name: Name; readonly why: string }
   /** This priest lost its earlier ledger, and a decree has put its new ledger on the roll. */
   | { readonly event: 'readmitted'; readonly incarnation: number; readonly from: number }

@@ -49,6 +49,8 @@ export function noticeText(notice: Notice): string {
       return `proposes as decree ${notice.number} to give ${notice.name} its vote back, with its new ledger ${notice.birth}`
     case 'raises':
       return `proposes as decree ${notice.number} to raise the parliament to feature level ${notice.level}, which all priests support`
+    case 'does not stand':
+      return `serves nothing and does not stand for president, since the feature level is held below ${notice.least} at ${notice.holders.join(', ')}: restart each of those priests without --hold-level, or with this release; see docs/operations/UPGRADES.md`
     case 'cannot readmit':
       return `cannot give ${notice.name} its vote back yet: ${notice.why}`
     case 'readmitted':

@@ -1,10 +1,10 @@
-import { accountLimitText, errorOfPriest, isAccountLimit } from '@paxon/wire'
+import { errorOfPriest, isAccountLimit } from '@paxon/wire'
 
-const TEXT = accountLimitText('billing', '5 writes')
+const TEXT = 'the account billing is limited to 5 writes a second'
 
 test.each([
   ['a reason, whatever its text', 'slow down', 'account-limit', 'account-limit'],
-  ['only the text, as from a priest of 0.14.0', TEXT, undefined, 'account-limit'],
+  ['only the text', TEXT, undefined, undefined],
   ['another reason beside the text', TEXT, 'conflict', 'conflict'],
   ['a reason of a later release', TEXT, 'new-reason', undefined],
   ['neither', 'too many requests wait', undefined, undefined],

@@ -43,7 +43,7 @@ export type Lifetime =
   | { readonly kind: 'ttl'; readonly ttlMs: number }
   /** The key keeps its current TTL, if any, and gets this lease or none. */
   | { readonly kind: 'kept ttl'; readonly lease: number | undefined }
-  /** The key keeps its current lease and TTL, if any. It needs feature level 10. */
+  /** The key keeps its current lease and TTL, if any. */
   | { readonly kind: 'kept lease'; readonly hasTtl: boolean }
 
 export const PERMANENT: Lifetime = { kind: 'permanent' }

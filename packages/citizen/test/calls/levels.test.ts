@@ -1,19 +1,26 @@
 import type { Citizen } from '@paxon/citizen'
+import { FIRST_LEVEL, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
+import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
 import { Island } from '../../../../testing/priest/island.ts'
+import { Store } from '../../../priest/src/store/store.ts'
 
 /** Calls that need a higher feature level than the parliament has. */
 
 const ALL = ['alpha', 'beta', 'gamma']
-const OLD = { latestLevel: 9 }
+const OLD = { latestLevel: LATEST_LEVEL - 1 }
 
-const needingLevel = (citizen: Citizen) => [
-  citizen.transact({ if: [{ key: 'n', below: 1 }], then: [] }),
-  citizen.transact({ then: [{ put: 'a', value: '1', keepLease: true }] }),
-  citizen.transact({ then: Array(129).fill({ get: 'a' }) }),
-]
+// The key `new` stands for whatever the latest level has added.
+beforeAll(() => {
+  jest
+    .spyOn(Store.prototype, 'levelOf')
+    .mockImplementation((_, body) => (Buffer.from(body).includes('"new"') ? LATEST_LEVEL : FIRST_LEVEL))
+})
 
-/** An island at level 9, of which alpha and beta have just started with this release. */
+const needingLevel = (citizen: Citizen) => [citizen.put('new', ''), citizen.get('new')]
+
+/** An island below the latest level, of which alpha and beta have just started with this release. */
 async function upgraded() {
   const island = await Island.foundedWith(OLD, ...ALL)
   for (const name of ALL) island.host(name).kill()
@@ -32,29 +39,50 @@ test.each([0, 1_500])('they wait for the level to rise, if the last priest start
 test('they are refused once a priest turns out to be too old', async () => {
   const { island, citizen } = await upgraded()
   void island.host('gamma').start(OLD)
-  const reason = expect.objectContaining(said('BAD_REQUEST', 'none', /level 10.*gamma/))
+  const reason = expect.objectContaining(said('BAD_REQUEST', 'none', new RegExp(`level ${LATEST_LEVEL}.*gamma`)))
   const results = await settled(island, Promise.allSettled(needingLevel(citizen)), 4_000)
   expect(results).toEqual(results.map(() => ({ status: 'rejected', reason })))
 })
 
 test('at its deadline a call names the priest for which the level waits', async () => {
   const { island, citizen } = await upgraded()
-  const call = citizen.transact({ if: [{ key: 'n', above: 1 }], then: [] }, { deadlineMs: 2_500 })
+  const call = citizen.put('new', '', { deadlineMs: 2_500 })
   expect(await failure(island, call)).toEqual(said('BEHIND', 'none', /gamma/))
 })
 
-test('a client that was connected at level 9 uses level 10 once it is reached', async () => {
-  const { island, citizen } = await upgraded()
-  const lease = await settled(island, citizen.lease())
-  await settled(island, citizen.put('k', '', { lease }))
-  const fill = () =>
-    citizen.atomically((tx) => {
-      for (let i = 0; i < 2_048; i++) tx.put(`k${i}`, '')
-    })
-  expect(await failure(island, fill())).toMatchObject(said('BAD_REQUEST', 'none', /more than 128/))
-  void island.host('gamma').start()
-  await island.until(() => ALL.every((name) => island.host(name).status.level === 10))
-  await island.pass(500)
-  await settled(island, Promise.all([fill(), citizen.update('k', () => 'new')]))
-  expect(await settled(island, citizen.get('k'))).toMatchObject({ value: 'new', lease: lease.id })
+describe('a priest that announces too low a level', () => {
+  function setUp() {
+    const [world, parliament] = [new World(1), new FakeParliament()]
+    const [alpha, beta] = ['alpha', 'beta'].map((name) => new FakePriest(world, name, parliament))
+    const { script } = alpha
+    alpha.script = (...asked) => {
+      const reply = script(...asked)
+      return reply?.type === 'welcome' ? { ...reply, level: LIVE_LEVEL - 1 } : reply
+    }
+    const askedOfLaw = () => ['session', 'petition', 'inquiry'].flatMap((type) => alpha.asked(type))
+    return { world, alpha, beta, askedOfLaw }
+  }
+
+  test('is passed over, and the writes keep their order', async () => {
+    const { world, alpha, beta, askedOfLaw } = setUp()
+    for (const at of [
+      [alpha.url, beta.url],
+      [beta.url, alpha.url],
+    ]) {
+      const citizen = world.citizen({ at })
+      const calls = [citizen.get('a', { level: 'local' }), citizen.put('a', '1'), citizen.put('a', '2')]
+      await world.until(Promise.all(calls))
+      expect(await world.until(citizen.get('a'))).toMatchObject({ value: '2' })
+    }
+    expect([alpha.asked('hello').length > 0, askedOfLaw()]).toEqual([true, []])
+  })
+
+  test('tells its status, while other calls fail at their deadline with the way forward', async () => {
+    const { world, alpha, askedOfLaw } = setUp()
+    const citizen = world.citizen({ at: alpha.url, deadlineMs: 2_000 })
+    for (const call of [() => citizen.put('a', ''), () => citizen.get('a')])
+      await expect(world.until(call())).rejects.toMatchObject(said('BEHIND', 'none', /level 9.*hold-level.*UPGRADES/))
+    expect(await world.until(citizen.status())).toMatchObject({ name: 'alpha' })
+    expect(askedOfLaw()).toEqual([])
+  })
 })

@@ -280,10 +280,10 @@ test('ends at its deadline and by its signal, and says if no priest answers', as
   expect(await failure(world, move(citizen))).toEqual({ code: 'UNREACHABLE', outcome: 'none' })
 })
 
-test('has room for 128 reads and writes at level 9, and a tx cannot be used afterwards', async () => {
+test('has room for 2,048 reads and writes, and a tx cannot be used afterwards', async () => {
   const { world, citizen } = await setUp()
   const full = citizen.atomically(async (tx) => {
-    for (let at = 0; at < 128; at++) tx.put(`k${at % 64}`, String(await number(tx, `k${at % 64}`)))
+    for (let at = 0; at < 2_048; at++) tx.put(`k${at % 1_024}`, String(await number(tx, `k${at % 1_024}`)))
     return tx
   })
   const tx = await world.until(full)

@@ -115,25 +115,3 @@ test('a write of several decrees stops where its lock ends', async () => {
   await expect(soon(deleting)).rejects.toMatchObject({ code: 'LEASE_ENDED', outcome: 'unknown' })
   expect((await soon(ada.page({ prefix: 'k/' }))).entries).toHaveLength(1)
 })
-
-test('at level 9, update keeps a lease if it is told to, and warns once if it drops one untold', async () => {
-  const { ada, bob, soon } = await twoPrograms({}, { holdLevel: 9 })
-  const [first, lease] = await soon(Promise.all([ada.lease(), bob.lease()]))
-  await soon(ada.put('a', '1', { lease: first }))
-  const overtaken = async (old: string | null) => {
-    if (old === '1') await bob.put('a', '2', { lease })
-    return `${old}+`
-  }
-  await soon(Promise.all([1, 2].map(() => ada.update('a', overtaken, { keepLease: true }))))
-  expect(await soon(ada.get('a'))).toMatchObject({ value: '2++', lease: lease.id })
-  for (const [keepLease, warnings] of [
-    [false, []],
-    [undefined, ['PAXON_LEASE_DROPPED']],
-    [undefined, []],
-  ] as const) {
-    await soon(bob.put('a', '', { lease }))
-    await soon(ada.update('a', () => '3', { keepLease }))
-    expect(await soon(ada.get('a'))).not.toHaveProperty('lease')
-    expectWarnings(...warnings)
-  }
-})

@@ -11,9 +11,6 @@ import {
 } from '../../../../testing/citizen/consumers.ts'
 import { expectWarnings } from '../../../../testing/warnings.ts'
 
-/** A transaction then has 128 steps, which few changes exceed. */
-const AT_LEVEL_9 = { holdLevel: 9 }
-
 test('the first call begins at the present, and a holder that wakes up handles nothing again', async () => {
   const { island, bob, soon, consume, cut, mend, pause, comesTo, read } = await setUp()
   await soon(bob.putAll(orders(3)))
@@ -53,8 +50,8 @@ test.each(['lock', 'cursor'])('a commit needs its %s', async (what) => {
 })
 
 test('a decree that exceeds a transaction is split, and another instance goes on within it', async () => {
-  const { island, bob, soon, consume, storeCursor, read } = await setUp(AT_LEVEL_9)
-  await soon(bob.putAll(orders(300)))
+  const { island, bob, soon, consume, storeCursor, read } = await setUp()
+  await soon(bob.putAll(orders(1_000)))
   await storeCursor()
   const failing = consume(async (changes, tx) => {
     if ((await tx.get('done/o/0')).value !== null) throw new Error('crash')
@@ -68,7 +65,9 @@ test('a decree that exceeds a transaction is split, and another instance goes on
   expect(() => bob.watch({ prefix: 'o/' }, { after })).toThrow('cursor')
   void consume(countEach, {}, bob)
   await island.pass(1_000)
-  expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(300).fill('1'))
+  expect((await soon(bob.page({ prefix: 'done/' }, { limit: 1_000 }))).entries.map(({ value }) => value)).toEqual(
+    Array(1_000).fill('1'),
+  )
   expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE', 'PAXON_BAD_CHANGE')
 })
 
@@ -228,13 +227,15 @@ describe('a batch that is too large', () => {
     ['swallows', undefined],
     ['wraps', wrap],
   ])('never commits, although the handler %s the error', async (_, caught) => {
-    const { island, bob, soon, consume, storeCursor } = await setUp(AT_LEVEL_9)
+    const { island, bob, soon, consume, storeCursor } = await setUp()
     await storeCursor()
-    await soon(bob.transact(inOneDecree(orders(100))))
+    await soon(bob.transact(inOneDecree(orders(1_100))))
     const ended = jest.fn()
     consume(catching(({ key }, tx) => add(tx, `done/${key}`, 1), caught)).then(ended, ended)
     await island.pass(1_000)
-    expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(100).fill('1'))
+    expect((await soon(Array.fromAsync(bob.list({ prefix: 'done/' })))).map(({ value }) => value)).toEqual(
+      Array(1_100).fill('1'),
+    )
     expect(ended).not.toHaveBeenCalled()
     expectWarnings('PAXON_RETRYING')
   })

@@ -1,28 +1,27 @@
-import { SHORT_TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.ts'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
 const many = (count: number) => Array.from({ length: count }, (_, n) => added(`k${n}`))
-const partsWith = (changes: readonly PlannedChange[], unchanged = 0, level = 9) =>
-  partsOf({ changes, unchanged: many(unchanged), leftOut: [], level })
-const sizes = (changes: readonly PlannedChange[], unchanged = 0, level = 9) =>
-  partsWith(changes, unchanged, level).map((part) => [part.changes.length, part.checks.length])
+const partsWith = (changes: readonly PlannedChange[], unchanged = 0) =>
+  partsOf({ changes, unchanged: many(unchanged), leftOut: [] })
+const sizes = (changes: readonly PlannedChange[], unchanged = 0) =>
+  partsWith(changes, unchanged).map((part) => [part.changes.length, part.checks.length])
 
 test('a plan is one decree while it fits, and checks the unchanged keys that fit beside it', () => {
   expect(sizes([], 5)).toEqual([])
   expect(sizes(many(2), 5)).toEqual([[2, 7]])
-  expect(sizes(many(2), 500)).toEqual([[2, SHORT_TRANSACTION_SIZE_MAX - 2]])
-  expect(sizes(many(64), 5)).toEqual([[64, 64]])
-  expect(sizes(many(65), 5)).toEqual([
-    [64, 64],
+  expect(sizes(many(2), 5_000)).toEqual([[2, TRANSACTION_SIZE_MAX - 2]])
+  expect(sizes(many(1_024), 5)).toEqual([[1_024, 1_024]])
+  expect(sizes(many(1_025), 5)).toEqual([
+    [1_024, 1_024],
     [1, 6],
   ])
 })
 
-test('at level 10, one decree has 1,024 changes, or 1,000 that take about 1 MiB', () => {
-  expect(sizes(many(1_025), 0, 10).map(([changes]) => changes)).toEqual([1_024, 1])
+test('one decree has room for 1,000 changes that take about 1 MiB', () => {
   const large = many(1_000).map(({ key }) => added(key, 'ж'.repeat(524)))
-  expect(sizes(large, 5_000, 10)).toEqual([[1_000, 1_048]])
+  expect(sizes(large, 5_000)).toEqual([[1_000, 1_048]])
 })
 
 test('large values divide a plan too, and deletions come last', () => {

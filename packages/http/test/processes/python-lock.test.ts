@@ -131,12 +131,6 @@ with lock(): pass`
     expect(await status()).toMatchObject({ waiting: [] })
   })
 
-  test('a job says that the feature level is too low', async () => {
-    const held = await HttpIsland.start({ priest: { holdLevel: 9 } })
-    const job = `sys.argv[1] = "${held.url}"\nwith lock(): pass`
-    await expect(runJob({}, 15, job).finally(() => held.stop())).rejects.toThrow(/too low.*needs feature level 10/)
-  })
-
   test('a job names itself, and heeds Retry-After', async () => {
     await runJob({ lock: [(response) => response.writeHead(503, { 'retry-after': '1' }).end()] })
     const [first = 0, second = 0] = requestsOf('lock').map(({ at }) => at)

@@ -296,7 +296,7 @@ export function opFor({ if: given, then, else: otherwise }: Fields<Transaction>)
 const itemsOf = (list: unknown): readonly unknown[] => (Array.isArray(list) ? list : [])
 
 /** The most conditions and operations that a transaction may have together at a feature level. */
-export const transactionSizeMax = (level: number): number =>
+const transactionSizeMax = (level: number): number =>
   level < LONG_TRANSACTIONS_LEVEL ? SHORT_TRANSACTION_SIZE_MAX : TRANSACTION_SIZE_MAX
 
 export function transactionOf(

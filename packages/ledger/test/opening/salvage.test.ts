@@ -1,4 +1,4 @@
-import { LIVE_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
+import { WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
 import { BatchBuilder, SECTOR_BYTES } from '../../src/file/batch.ts'
 import { BLOCK_BYTES, layoutOf, SEALS_END, sealOffset } from '../../src/file/page.ts'
@@ -9,7 +9,7 @@ import { ballot, FOLDER, learnt, Machine, PAGES, passedTo, textOf, voted } from 
 
 const LARGE: LedgerRecord = { type: 'FoundingPromised', ballot: { round: 1, god: '.'.repeat(5_000) } }
 
-describe.each([LIVE_LEVEL, WHOLE_BLOCKS_LEVEL])('in format %i', (format) => {
+describe.each([WHOLE_BLOCKS_LEVEL - 1, WHOLE_BLOCKS_LEVEL])('in format %i', (format) => {
   /** The batches are in page 2, with the numbers from 2 on. A large one follows, so that no seal has a copy of them. */
   function written(...batches: LedgerRecord[][]) {
     const machine = new Machine(1, 64 * 1024)

@@ -1,4 +1,4 @@
-import { LIVE_LEVEL, WHOLE_BLOCKS_LEVEL } from '@paxon/law'
+import { WHOLE_BLOCKS_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
 import { chanceOf } from '../../../../testing/chance.ts'
 import { sealOffset } from '../../src/file/page.ts'
@@ -154,7 +154,7 @@ describe('the last seal and its synced batch are both damaged: the ledger is in 
   })
 
   test('in the format before', () => {
-    const { machine, seal } = damaged(LIVE_LEVEL)
+    const { machine, seal } = damaged(WHOLE_BLOCKS_LEVEL - 1)
     zero(machine, seal, BLOCK_BYTES)
     machine.crash()
     expect(machine.open().opened.case).toBe('in doubt')
@@ -213,7 +213,7 @@ test('a loss at every step of a change of format, and of the writes and pages af
   const batches = [10, 700, 5_000, 10, 30_000, 10, 30_000, 10].map((bytes, index) => batchOf(4 + index, bytes))
   for (let steps = 0, isOver = false; !isOver; steps++) {
     for (const seed of SEEDS) {
-      const { machine, ledger, before } = written(3, LIVE_LEVEL)
+      const { machine, ledger, before } = written(3, WHOLE_BLOCKS_LEVEL - 1)
       machine.disk.operationsLeft = steps
       ledger.raiseFormat(WHOLE_BLOCKS_LEVEL)
       const { given, synced } = writeAll(machine, ledger, batches)

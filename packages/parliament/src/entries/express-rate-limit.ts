@@ -1,7 +1,7 @@
 /** The entry point `paxon/express-rate-limit`. */
 
 import { createHash } from 'node:crypto'
-import type { Citizen, ParliamentError, TransactStep, Tx } from '@paxon/citizen'
+import type { Citizen, TransactStep, Tx } from '@paxon/citizen'
 import { KEY_BYTES_MAX, KEY_TTL_MS_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { checkMs } from '@paxon/wire'
@@ -10,8 +10,6 @@ import { checkAdapter } from '../adapter-checks.ts'
 interface Counter {
   readonly value: number
   readonly ttlMs?: number | undefined
-  /** The hit count to report, if it differs from the stored `value`. */
-  readonly hits?: number
 }
 
 interface Hits {
@@ -34,8 +32,6 @@ export class PaxonStore {
   /** The counters whose window is being shortened. */
   readonly #shortening = new Set<string>()
   #windowMs = 60_000
-  /** The limiter's `limit` option, or null if it is a function. */
-  #limit: number | null = null
   #warnedAt = Number.NEGATIVE_INFINITY
 
   /**
@@ -52,9 +48,8 @@ export class PaxonStore {
     this.prefix = options.prefix ?? 'rate/'
   }
 
-  init({ windowMs, limit }: { readonly windowMs: number; readonly limit?: unknown }): void {
+  init({ windowMs }: { readonly windowMs: number; readonly limit?: unknown }): void {
     this.#windowMs = windowMs
-    this.#limit = typeof limit === 'number' ? limit : null
     // Validate last: express-rate-limit may just log the error, and must not then continue with the default window.
     checkMs('windowMs', windowMs, KEY_TTL_MS_MAX)
   }
@@ -66,9 +61,9 @@ export class PaxonStore {
 
   async increment(client: string): Promise<Hits> {
     const key = this.#keyOf(client)
-    const { value, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
+    const { value, ttlMs } = await this.#count(key)
     if (this.#outlastsWindow(ttlMs) && !this.#shortening.has(key)) await this.#shorten(key)
-    return this.#hits(hits, ttlMs)
+    return this.#hits(value, ttlMs)
   }
 
   /**
@@ -122,20 +117,6 @@ export class PaxonStore {
       const { ok } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
       if (ok) return { value: 1, ttlMs }
     }
-  }
-
-  /**
-   * Handles a failed increment. At the prefix's memory limit, a counter cannot grow by a digit, as from 9 to 10. We
-   * then block the client, even if it is below the rate limit. Throwing would be worse: with `passOnStoreError`, all
-   * its requests would be let through.
-   */
-  async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
-    if (error.code !== 'REFUSED_BY_LAW') throw error
-    const { value, ttlMs } = await this.#citizen.get(key)
-    if (value === null || !/^[1-9]\d*$/.test(value)) throw error
-    this.#warn('count a hit, and blocks its client', error)
-    const hits = this.#limit === null ? Number.MAX_SAFE_INTEGER : Math.max(Number(value), this.#limit) + 1
-    return { value: Number(value), ttlMs, hits }
   }
 
   #ifPresent<const Step extends TransactStep>(key: string, step: Step) {

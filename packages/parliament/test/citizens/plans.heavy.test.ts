@@ -255,10 +255,10 @@ test('the decrees beside a given one are found as far as they do the same', asyn
 test('the room that a plan needs is exact, and values that shrink give theirs first', async () => {
   const prefix = newFolder()
   const named = (name: string, value: string) =>
-    Array.from({ length: 70 }, (_, n) => [prefix + name + n, value] as const)
+    Array.from({ length: 1_100 }, (_, n) => [prefix + name + n, value] as const)
   await citizen.putAll([...named('old', 'x'), ...named('shrinks', 'x'.repeat(100))])
   const plan = await planSync(citizen, prefix, new Map([...named('new', 'ж'.repeat(200)), ...named('shrinks', '')]))
-  const parts = partsOf({ ...plan, level: 9 })
+  const parts = partsOf(plan)
   await citizen.limitPrefix(prefix, 1)
   const { peakBytes = 0 } = (await lackOfRoom(citizen, parts)) ?? {}
   await citizen.limitPrefix(prefix, peakBytes - 1)
@@ -317,25 +317,6 @@ test.each([10, 9])('at level %d, a sync finds the keys that expire among many eq
   const { changes, unchanged, leftOut } = await settled(island, planSync(own, 't/', input))
   expect(leftOut).toEqual(['t/0', 't/9999'].map((key) => ({ key, why: 'expiring' })))
   expect([changes.length, unchanged.length]).toEqual([0, input.size - 2])
-})
-
-test('a sync finds a key that expires if the level rises after its list', async () => {
-  const island = new Island('alpha')
-  new TestGod(island, island.names, null, 16)
-  const host = island.host('alpha')
-  void host.start({ holdLevel: 9 })
-  const own = citizenOf(island, ['alpha'])
-  await settled(island, own.put('t/a', 'same', { ttlMs: 600_000 }))
-  const page = own.page.bind(own)
-  jest.spyOn(own, 'page').mockImplementationOnce(async (...call) => {
-    const unmarked = await page(...call)
-    host.kill()
-    void host.start()
-    while (host.status.level !== 10) await new Promise<void>((resolve) => island.clock.after(100, resolve))
-    return unmarked
-  })
-  const plan = await settled(island, planSync(own, 't/', new Map([['t/a', 'same']])))
-  expect(plan).toMatchObject({ level: 10, unchanged: [], leftOut: [{ key: 't/a', why: 'expiring' }] })
 })
 
 /** A service writes records, and a faulty worker spoils each one soon after. Every third record has a TTL. */

@@ -64,36 +64,6 @@ test(
 )
 
 test(
-  'at level 9, a blocked client stays blocked in a full prefix',
-  withStore(
-    async (store, citizen) => {
-      await citizen.put('rate/ada', '9', { ttlMs: 60_000 })
-      await citizen.limitPrefix('rate/', 250)
-      expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
-      expectWarnings('PAXON_RATE_LIMIT')
-      await expect(store.increment('bob')).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
-    },
-    { holdLevel: 9 },
-  ),
-)
-
-test(
-  'at level 9, a client whose counter cannot grow to the limit is blocked until the prefix has room',
-  withStore(
-    async (store, citizen) => {
-      await citizen.put('rate/ada', '8', { ttlMs: 60_000 })
-      await citizen.limitPrefix('rate/', 250)
-      store.init({ windowMs: 60_000, limit: 20 })
-      for (const totalHits of [9, 21, 21]) expect(await store.increment('ada')).toMatchObject({ totalHits })
-      expect(expectWarnings('PAXON_RATE_LIMIT')[0]).toContain('blocks')
-      await citizen.limitPrefix('rate/', 10_000)
-      expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
-    },
-    { holdLevel: 9 },
-  ),
-)
-
-test(
   'a counter of a longer window, or of none, ends when the client is told so',
   withStore(async (store, citizen) => {
     for (const ttlMs of [86_400_000, undefined]) {

@@ -74,11 +74,11 @@ async function setUp() {
   return { ada, bodiesOf, given: { lease, ttlMs: 5_000, lock, keepLease: true, keepTtl: true } }
 }
 
-// A call warns that it drops an option or a lease only the first time, which may be in any of these tests.
+// A call warns that it drops an option only the first time, which may be in any of these tests.
 beforeAll(() => void jest.spyOn(process, 'emitWarning').mockImplementation(() => {}))
 afterEach(() => {
   for (const [, options] of jest.mocked(process.emitWarning).mock.calls)
-    expect(options).toEqual({ code: expect.stringMatching(/^PAXON_(IGNORED_OPTION|LEASE_DROPPED)$/) })
+    expect(options).toEqual({ code: 'PAXON_IGNORED_OPTION' })
 })
 
 test.each(Object.entries(WRITES))('%s', async (call, write) => {

@@ -11,7 +11,7 @@ export interface LevelFacts {
 
 /** Says why a priest whose law has a level below `LIVE_LEVEL` serves nothing. */
 export const belowLiveLevel = (me: Name, level: number): string =>
-  `the law of ${me} has feature level ${level}, and this release serves from level ${LIVE_LEVEL} on: the level rises once a priest of this release presides; see docs/operations/UPGRADES.md`
+  `the law of ${me} has feature level ${level}, and this release serves from level ${LIVE_LEVEL} on: the level rises once a priest of this release presides, which none does while a legislator has --hold-level ${LIVE_LEVEL - 1}; see docs/operations/UPGRADES.md`
 
 /**
  * Returns the error for a request that needs feature level `level`; null if the parliament has reached it. Every

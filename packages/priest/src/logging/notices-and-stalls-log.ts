@@ -74,7 +74,9 @@ function logNotice(log: Log, notice: Notice, why = 'why' in notice ? notice.why 
   if ('from' in notice) fields.from = notice.from
   if ('ballot' in notice) fields.ballot = ballotText(notice.ballot)
   if ('promised' in notice) fields.promised = ballotText(notice.promised)
-  const level = notice.event === 'in doubt' && !isWantedAgain(notice.why) ? 'error' : 'info'
+  if ('holders' in notice) fields.holders = notice.holders
+  const isTrouble = notice.event === 'does not stand' || (notice.event === 'in doubt' && !isWantedAgain(notice.why))
+  const level = isTrouble ? 'error' : 'info'
   log[level](fields, `${noticeText(notice)}${notice.event === 'stood' ? ', and sends NextBallot to all' : ''}`)
 }
 

@@ -1,6 +1,6 @@
 import type { Account, Accounts } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { accountLimitText, ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 
 /** A request that would become a decree. */
 export interface LimitedRequest {
@@ -98,7 +98,7 @@ export class AccountLimits {
     if ((isTooOften || isTooMuch) && !this.isSpared(request, account, use, now))
       return new ParliamentError(
         'OVERLOADED',
-        accountLimitText(name, isTooOften ? `${rate} writes` : `${bandwidth} bytes`),
+        `the account ${name} is limited to ${isTooOften ? `${rate} writes` : `${bandwidth} bytes`} a second; write less, or have the limit raised`,
         'none',
         {
           reason: 'account-limit',

@@ -17,7 +17,7 @@ export interface Held {
   readonly snapshots: readonly ListedSnapshot[]
   /**
    * How many voting priests are present and absent, excluding the receiver. Both are 0 if the sender cannot vote or is
-   * catching up, since its roll may be outdated. A priest of 0.14.0 omits this while it replays old feature levels.
+   * catching up, since its roll may be outdated.
    */
   readonly seats?: { readonly present: number; readonly absent: number }
 }

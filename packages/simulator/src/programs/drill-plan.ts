@@ -48,10 +48,10 @@ export function planOfDrill(usual: Plan): Plan {
   return kind === 'programs' ? atSomeLevel(withHeavyStrikes(plan)) : plan
 }
 
-/** Holds some parliaments at the lowest feature level that priests serve, which has no tagged writes. */
+/** Holds some parliaments at the lowest feature level that priests serve, as during an upgrade. */
 function atSomeLevel(plan: Plan): Plan {
   const isHeld = new Chance(`${plan.seed}`).split('level of a drill').happens(HELD_SHARE)
-  return isHeld ? { ...plan, foundingLevel: LIVE_LEVEL, holdLevel: LIVE_LEVEL, repeaters: [] } : plan
+  return isHeld ? { ...plan, foundingLevel: LIVE_LEVEL, holdLevel: LIVE_LEVEL } : plan
 }
 
 function withHeavyStrikes(plan: Plan): Plan {

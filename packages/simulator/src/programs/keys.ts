@@ -1,5 +1,5 @@
 import type { Citizen, Lease, TransactRequest, TransactStep, Tx, WriteOptions } from '@paxon/citizen'
-import { COUNTERS_LEVEL, KEPT_LEASE_LEVEL, type TransactOperation, transactionSizeMax } from '@paxon/law'
+import type { TransactOperation } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { difference, type Evaluated, type StoreModel, shown, type Transaction } from '../checkers/store-model.ts'
 import type { Chance } from '../world/chance.ts'
@@ -121,7 +121,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
   const leased = lease && { lease: chance.happens(0.5) ? lease : lease.id }
   const lifetime = leased ?? (chance.happens(0.6) ? { ttlMs: ttl() } : {})
   const kept = () => ({
-    ...(leased ?? (chance.happens(0.3) && scene.level >= KEPT_LEASE_LEVEL && { keepLease: true })),
+    ...(leased ?? (chance.happens(0.3) && { keepLease: true })),
     ...(!leased && chance.pick([{}, { ttlMs: ttl() }, { keepTtl: true }])),
   })
   /** Converts between values as they are stored and as these calls take and give them. */
@@ -190,7 +190,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
     },
     () =>
       write(`update ${key}`, (value) => {
-        const keepLease = leased ? undefined : chance.pick([scene.level < KEPT_LEASE_LEVEL || undefined, true, false])
+        const keepLease = leased ? undefined : chance.pick([undefined, true, false])
         const next = { put: key, value, keepTtl: true, keepLease: !leased && keepLease !== false, ...leased }
         return [calls.update(given, () => asGiven(value), { ...options, ...leased, keepLease }), rewrite(() => [next])]
       }),
@@ -248,7 +248,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
             const key = anyKey()
             const { value: is = null, version = null } = last.get(key) ?? {}
             const bounds = chance.pick([{ below: bound() }, { above: bound() }, { above: -1e9, below: bound() }])
-            const counts = scene.level < COUNTERS_LEVEL ? [] : [counter(), counter()]
+            const counts = [counter(), counter()]
             return chance.pick([{ key, is }, { key, version }, ...counts.map((key) => ({ key, ...bounds }))])
           }
           const anyStep = (): TransactStep =>
@@ -262,7 +262,7 @@ export function writeKey(program: Program, chance: Chance, options: WriteOptions
             ])
           const some = <T>(most: number, draw: () => T) => Array.from({ length: chance.integer(0, most) }, draw)
           const mark = { put: `${KEYS}last`, value }
-          const sizes = [300, 2_000].map((size) => Math.min(size, transactionSizeMax(scene.level) - 20))
+          const sizes = [300, 2_000]
           const large = chance.happens(0.03) ? some(chance.pick(sizes), anyStep) : []
           const request = {
             if: some(2, condition),

@@ -120,7 +120,7 @@ function atomically(program: Program, chance: Chance, options: WriteOptions, loc
   const [put, deleted] = [style.drawKey(chance), chance.happens(style.deletes) ? style.drawKey(chance) : null]
   const onlyReads = chance.happens(style.onlyReads)
   const dawdles = style.dawdles > 0 && chance.happens(style.dawdles)
-  // These exceed a transaction's limit on reads and writes at feature level 9, and at level 10.
+  // The last of these exceeds a transaction's limit on reads and writes.
   const orders =
     program.draws('writes too much', chance) && chance.happens(0.1)
       ? chance.pick([130, 130, 2_050])

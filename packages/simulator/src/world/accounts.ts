@@ -1,5 +1,5 @@
 import type { AccountAccess, CallOptions } from '@paxon/citizen'
-import { DISOWNING_LEVEL, endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
+import { endBody, leaseBody, putBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
 import { AccountChecker, type TeamLease, type UsedAccess } from '../checkers/accounts.ts'
 import { difference } from '../checkers/store-model.ts'
 import { CLOCK_RATES, type Plan } from '../faults/plan.ts'
@@ -43,10 +43,6 @@ interface Team {
 }
 
 const prefixOf = ({ name }: Team, number: number): string => `${name}/${number}/`
-
-/** A run may begin at a lower feature level, at which leases still belong to the name of an account. */
-const hasDisowningLevel = (hosts: readonly PriestHost[]): boolean =>
-  hosts.some(({ status }) => (status?.level ?? 0) >= DISOWNING_LEVEL)
 
 /** Changes accounts, and gives each secret to clients that keep using it even after it is revoked. */
 export class Administrator extends SimulatedProgram<ProgramPlan> {
@@ -128,9 +124,8 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
     const options = { deadlineMs: CALL_MS }
     const { name, secrets } = team
     if (step === 'remove') {
-      const disowns = hasDisowningLevel(this.hosts)
       const { decree } = await accounts.remove(name, options)
-      if (disowns) this.checker.removed(name, decree)
+      this.checker.removed(name, decree)
       return this.ended(secrets, decree)
     }
     if (step === 'rotate') {
@@ -294,8 +289,8 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
   }
 
   private async endLease(options: CallOptions): Promise<void> {
-    const { team, checker, at } = this.plan.site
-    if (team.leases.length === 0 || !hasDisowningLevel(at)) return
+    const { team, checker } = this.plan.site
+    if (team.leases.length === 0) return
     const lease = this.chance.pick(team.leases.slice(-LEASES_TRIED))
     const { answer, decree } = await this.citizen.propose(endBody(lease.id), options)
     if (readJson<{ ended?: boolean }>(answer).ended) checker.leaseEnded(lease, decree)

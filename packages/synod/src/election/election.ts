@@ -79,8 +79,9 @@ export class Election {
    * better-ranked candidates and then tries a ballot.
    * @param isRemoved a removed priest never tries a ballot, but still sends pre-votes. They reveal how many decrees it
    * has, so its replacements fetch the one that puts them on the roll.
+   * @param mayStand false if this priest must leave the office to another, and so only sends pre-votes too
    */
-  askOrStand(isRemoved: boolean): void {
+  askOrStand(isRemoved: boolean, mayStand: boolean): void {
     const { now, timing, rolls, me, canServeCitizens, isLastResort } = this.context
     const roll = rolls.current
     if (
@@ -95,7 +96,7 @@ export class Election {
     if (this.asking === null && this.presidentWatch.findsPromiseInVain()) this.context.electionTime.ballotFailed(now)
     this.asking ??= { lastAskedAt: Number.NEGATIVE_INFINITY, majoritySince: null }
     if (now - this.asking.lastAskedAt >= timing.beatMs) this.ask(this.asking)
-    if (isRemoved) return
+    if (isRemoved || !mayStand) return
     let withoutPresident = roll.seatOf(me)
     let gone = withoutPresident
     for (const seat of roll.seats) {
