@@ -90,7 +90,7 @@ spec:
           image: paxon-parliament
           imagePullPolicy: IfNotPresent
           args: ["serve", "--dir", "/data"]
-          # Add any variable of "parliament serve --help", such as { name: PARLIAMENT_HOLD_LEVEL, value: "9" }.
+          # Add any variable of "parliament serve --help", such as { name: PARLIAMENT_HOLD_LEVEL, value: "10" }.
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }

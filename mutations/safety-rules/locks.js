@@ -107,7 +107,7 @@ export const LOCKS = [
   },
   {
     name: 'equal-key-expires',
-    edit: ['packages/citizen/src/plans/sync-plan.ts', "areMarked && !('lifetime' in entry) && ", ''],
+    edit: ['packages/citizen/src/plans/sync-plan.ts', "!('lifetime' in entry) && ", ''],
     test: ['packages/parliament/test/citizens/plans.heavy.test.ts', 'finds the keys that expire'],
   },
 ]

@@ -232,7 +232,8 @@ export class FakePriest {
           name: this.name,
           president: this.president,
           priests: { ...this.priests },
-          level: this.parliament.level,
+          // A lower level stands for a subclass of the store, whose priest announces that of its parliament.
+          level: Math.max(LIVE_LEVEL, this.parliament.level),
         }
       case 'session':
         return this.parliament.decree(request, this.name)

@@ -38,9 +38,9 @@ test('the table on a terminal', () => {
   expect(statusTable(LINES, false).join('\n')).toBe(
     `
        url                               role        president  ballot   passed  applied  lag  level  kept from  history from  snapshot  store   ledger    memory   pid  history since
-alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1      9        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
+alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1     10        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
 beta   ws://127.0.0.1:4702  unreachable
-gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      9        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
+gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0     10        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
 `.slice(1, -1),
   )
 })
@@ -111,12 +111,12 @@ parliament-1: catching up (it has a new ledger, so it does not vote yet), law no
 })
 
 test('it says who runs an older release, and whether that keeps the level or the priest back', () => {
-  const newer = { ...PRESENT, name: nameOf('gamma'), latestLevel: 10 }
-  const behind = expect.stringMatching(/ 9 .*alpha\.$/)
+  const newer = { ...PRESENT, name: nameOf('gamma'), latestLevel: 11 }
+  const behind = expect.stringMatching(/ 10 .*alpha\.$/)
   expect(releaseText(LINES)).toBeNull()
   expect(releaseText([newer, UNREACHABLE])).toBeNull()
   expect(releaseText([PRESENT, UNREACHABLE, newer])).toEqual(behind)
-  expect(releaseText([PRESENT, { ...newer, level: 10 }])).toEqual(expect.stringMatching(/level 10 .*alpha\. Start/))
+  expect(releaseText([PRESENT, { ...newer, level: 11 }])).toEqual(expect.stringMatching(/level 11 .*alpha\. Start/))
 })
 
 test('it says that no majority has the same state', () => {

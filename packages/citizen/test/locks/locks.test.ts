@@ -343,23 +343,21 @@ test('a lock that is granted after its caller had given up becomes free again', 
   const other = await world.until(ada.acquire('other'))
   const honest = alpha.script
   const kept: (() => void)[] = []
-  // The request for the lock arrives, but is only carried out long after its caller has given up. An older write has no
-  // answer yet, so at feature level 9 the parliament cannot know that the request is outdated.
+  // The request for the lock arrives, but is only carried out long after its caller has given up. The client's later
+  // petitions are lost until then, so the parliament cannot know that the request is outdated.
   alpha.script = (request, priest, connection) => {
     if (request.type !== 'petition') return honest(request, priest, connection)
     const body = Buffer.from(request.body)
-    if (body.includes('"key":"slow"')) return null
-    if (!body.includes('"op":"lock"')) return honest(request, priest, connection)
-    kept.push(() => honest(request, priest, connection))
+    if (body.includes('"op":"lock"')) kept.push(() => honest(request, priest, connection))
     return null
   }
-  ada.put('slow', '1', { deadlineMs: 2_000 }).catch(() => {})
   expect(await failure(world, ada.acquire('l', { deadlineMs: 500 }))).toEqual({
     code: 'OUTCOME_UNKNOWN',
     outcome: 'unknown',
   })
   await world.pass(10)
   kept[0]?.()
+  alpha.script = honest
   expect(await isHeld(world, bob)).toBe(true)
   await world.pass(TTL / 2)
   expect(await isHeld(world, bob)).toBe(false)

@@ -70,6 +70,35 @@ test('below the least level a president takes no petition, not even before its b
   expect(chamber.level('alpha')).toBe(2)
 })
 
+describe('below the least level, beside a legislator that holds the level,', () => {
+  function heldByAlpha() {
+    const chamber = new CoreParliament({ leastLevel: 2, latestLevel: 2 })
+    chamber.crash('alpha')
+    chamber.restart('alpha', { latestLevel: 1 })
+    chamber.live(10_000, chanceOf(1))
+    return chamber
+  }
+
+  test('the others leave the office to it', () => {
+    const chamber = heldByAlpha()
+    expect([chamber.presidents(), chamber.level('gamma')]).toEqual([['alpha'], 1])
+  })
+
+  test('they do not take the office when it hands over', () => {
+    const chamber = heldByAlpha()
+    chamber.step('alpha', { type: 'Preside', name: nameOf('gamma') })
+    chamber.live(10_000, chanceOf(1))
+    expect([chamber.presidents(), chamber.level('gamma')]).toEqual([['alpha'], 1])
+  })
+
+  test('they raise the level once it is gone', () => {
+    const chamber = heldByAlpha()
+    chamber.crash('alpha')
+    chamber.miss('alpha')
+    expect(chamber.live(10_000, chanceOf(1), () => chamber.level('gamma') === 2)).toBe(true)
+  })
+})
+
 test('a new president takes petitions only once its law has carried out a raise that it is bound to', () => {
   const chamber = new CoreParliament({ latestLevel: 2 })
   chamber.preside('alpha', ['beta', 'gamma'])
