@@ -3,7 +3,6 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import { basename, join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Process } from '../testing/processes/process.js'
 import { runBenchmark } from './measure.js'
@@ -66,7 +65,7 @@ await runBenchmark(async (folder, started, over) => {
     if (over.aborted) return
     if (plans.length === 1) return await runScenario({ ...plan, against }, folder, started, over)
     // Each scenario gets a process of its own, so that neither its failure nor its garbage affects the next one.
-    const words = [fileURLToPath(import.meta.url), plan.name, ...flagsOf({ ...flags, against })]
+    const words = [import.meta.filename, plan.name, ...flagsOf({ ...flags, against })]
     const child = await started(new Process([process.execPath, ...words], { stdio: 'inherit' }))
     if ((await child.ended).code !== 0) process.exitCode = 1
   }

@@ -1,6 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { parseArgs, stripVTControlCharacters } from 'node:util'
 import { EditedCopy } from './edited-copy.js'
 import { PAST_FAULTS } from './past-faults.js'
@@ -15,7 +14,7 @@ import { SAFETY_RULES } from './safety-rules/index.js'
  * ./scripts/test-system safety-rules [NAME…] does the same for the rules of docs/internals/SAFETY.md: it takes out
  * each rule in turn, and a test of the gate must fail.
  */
-const ROOT = fileURLToPath(new URL('..', import.meta.url))
+const ROOT = join(import.meta.dirname, '..')
 /** The parts of the gate. Each suite of jest runs in the part of its name. */
 const GATE = /^gate='(.*)'$/m.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8'))[1].split(' ')
 /** These tests run the bundles. The others read the sources. */

@@ -1,7 +1,8 @@
 // @ts-check
+
 import { Agent, get } from 'node:https'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { httpToken } from '@paxon/messenger'
 import { soon } from '../../testing/eventually.js'
 import { quantile } from '../../testing/figures.js'
@@ -107,7 +108,7 @@ async function floodAt(side, at, kind, decree) {
     const priests = cluster.names.filter((name) => kind === 'storm' || cluster.urlOf(name) === at)
     return await flood(cluster, kind === 'storm' ? 'connections' : kind, priests, decree)
   }
-  const program = fileURLToPath(new URL('../peers/etcd-flooder.js', import.meta.url))
+  const program = join(import.meta.dirname, '../peers/etcd-flooder.js')
   const url = secure?.at[urlsOf(side).indexOf(at)]
   const flooder = new Process([process.execPath, program, kind, `${url}`, `${secure?.ca}`])
   await flooder.line('"flooding"')

@@ -3,7 +3,6 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { isOnPath } from '../processes/machine.js'
 import { seconds } from './table.js'
 
@@ -12,7 +11,7 @@ import { seconds } from './table.js'
  *   the table; `limit`: in seconds; `etcd`: the program that runs in place of Paxon
  */
 
-const TRIAL = fileURLToPath(new URL('trial.js', import.meta.url))
+const TRIAL = join(import.meta.dirname, 'trial.js')
 const PROGRAMS = ['unshare', 'nsenter', 'mount', 'ip', 'tc', 'nft', 'cc']
 const NAMESPACES = ['--net', '--pid', '--mount-proc', '--kill-child']
 if (process.getuid?.() !== 0) NAMESPACES.push('--map-root-user')

@@ -63,8 +63,12 @@ export class Shares {
     // A read of a future decree bypasses the quota: it may wait until its deadline, and costs nothing meanwhile.
     if ((step.atLeast ?? 0) > this.host.applied()) return work(step.deadlineMs)
     const { program } = step
-    const share = this.byProgram.get(program) ?? { steps: 0, bytes: 0, pageBytes: FIRST_PAGE_BYTES, waiting: new Set() }
-    this.byProgram.set(program, share)
+    const share = this.byProgram.getOrInsertComputed(program, () => ({
+      steps: 0,
+      bytes: 0,
+      pageBytes: FIRST_PAGE_BYTES,
+      waiting: new Set(),
+    }))
     share.steps += 1
     let bytes = 0
     const begin = () => {

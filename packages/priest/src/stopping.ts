@@ -9,23 +9,6 @@ export const EXIT_USAGE = 2
 export const EXIT_INVARIANT = 70
 export const EXIT_LEDGER = 74
 
-/** The promise {@link Priest.done}, and what settles it. */
-export class Completion {
-  readonly done: Promise<void>
-  resolve: () => void = () => {}
-  reject: (error: unknown) => void = () => {}
-
-  constructor() {
-    this.done = new Promise((resolve, reject) => {
-      this.resolve = resolve
-      this.reject = reject
-    })
-    // Prevent an unhandled rejection from crashing a program that ignores `done`. It still sees the error from enter()
-    // or in the log.
-    this.done.catch(() => {})
-  }
-}
-
 export type StopReason = readonly [exit: number, code: 'LEDGER_FAILED' | 'INVARIANT_BROKEN', why: string]
 
 /** Classifies a fatal error: a ledger failure, or else a broken invariant, which includes an exception from the law. */

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { launchBrowser } from '../../../../testing/browser.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 
@@ -9,7 +8,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
  * That of the README comes from `./scripts/test-system containers readme --record`.
  */
 
-const DOCS = fileURLToPath(new URL('../../../../docs/operations', import.meta.url))
+const DOCS = join(import.meta.dirname, '../../../../docs/operations')
 /** The time of each phase: calm, a flood, and after the kill. */
 const PHASE_MS = 15_000
 const SERVICES = [

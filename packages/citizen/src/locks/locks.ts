@@ -191,11 +191,10 @@ export class LockTaker {
     // hours away.
     const events = this.#watches.watchPlace(place.name, place.lease.id, { deadlineMs: DEADLINE_MS_MAX })
     const endings: (() => void)[] = []
-    const over = new Promise<void>((resolve) => {
-      place.onSettled = resolve
-      if (ms < Number.POSITIVE_INFINITY) endings.push(this.#clock.after(ms, resolve))
-      if (signal !== undefined) endings.push(onAbort(signal, resolve))
-    })
+    const { promise: over, resolve } = Promise.withResolvers<void>()
+    place.onSettled = resolve
+    if (ms < Number.POSITIVE_INFINITY) endings.push(this.#clock.after(ms, resolve))
+    if (signal !== undefined) endings.push(onAbort(signal, resolve))
     // If the watch fails, the renewals still report the grant, only later.
     this.#follow(place, events).catch(() => {})
     await over

@@ -61,8 +61,7 @@ export class HandshakeQueue {
   /** Queues a handshake. Returns a function that removes it, if it has not started. */
   add(address: string, begin: () => void): () => void {
     const host = hostOf(address)
-    const line = this.lines.get(host) ?? new Set()
-    this.lines.set(host, line.add(begin))
+    const line = this.lines.getOrInsertComputed(host, () => new Set()).add(begin)
     this.size += 1
     this.schedule()
     return () => {

@@ -36,9 +36,7 @@ export async function followLogs(files: readonly string[], onLine: (line: LogLin
 export function followEvent(event: string, files: () => readonly string[]): () => Readonly<Record<string, unknown>>[] {
   const tails = new Map<string, Tail>()
   const tailOf = (file: string): Tail => {
-    const tail = tails.get(file) ?? new Tail(file).skipPast()
-    tails.set(file, tail)
-    return tail
+    return tails.getOrInsertComputed(file, () => new Tail(file).skipPast())
   }
   files().forEach(tailOf)
   const isOfEvent = (line: string) => line.includes(`"event":"${event}"`)

@@ -30,11 +30,8 @@ export async function examine(
   const firstAnswers = new Map<string, Promise<PriestAnswer>>()
   const attempts: Promise<Trial | null>[] = []
   let lastAttempt = Promise.resolve()
-  let pass: (trial: Trial) => void = () => {}
   let hasPassed = false
-  const passed = new Promise<Trial>((resolve) => {
-    pass = resolve
-  })
+  const { promise: passed, resolve: pass } = Promise.withResolvers<Trial>()
   /**
    * Queues an attempt to pass the test decree through `url`. It starts when the previous attempt has ended or has run
    * for `shareMs`. A slow attempt is not cancelled.
