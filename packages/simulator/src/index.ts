@@ -12,17 +12,16 @@
  * Two other tools live here. `TestParliament` runs real priests on local ports, in real time, for tests of
  * applications. `Story` and `DemoParliament` demonstrate ballots step by step, also in browsers.
  *
+ * - runs/: the skeleton of a run, its five kinds, and their phases
  * - world/: virtual time, random streams, processes, hosts, links and simulated clients
  * - faults/: the plan, its generation from the seed, and fault injection
  * - checkers/: the safety properties, such as agreement, durability and linearizability
  * - programs/: deliberately careless applications that test the client library
  * - programs/drill-plan.ts and faults/ambush.ts: drills, the short runs whose faults are aimed at requests
- * - restore-run.ts: the run in which a parliament is replaced under its clients
- * - copies-phase.ts: the phase in which machines are reverted, cloned and moved
  * - story/: the step-by-step demo
  * - testing/: `TestParliament`
  *
- * Read faults/plan.ts first, then `SeedRun.run` in run.ts (the phases), world/scheduler.ts (virtual time),
+ * Read faults/plan.ts first, then runs/skeleton.ts and runs/main-run.ts (the phases), world/scheduler.ts (virtual time),
  * world/hosts.ts (a priest's machine) and checkers/monitor.ts (what the checkers observe). See also:
  *
  * - docs/internals/SIMULATOR.md: the phases, faults and checks, and what to do when a seed fails

@@ -17,8 +17,8 @@ export class Evictions {
   private readonly spared = new Map<number, number>()
   private applied = 0
 
-  /** Runs `run`, during which {@link evict} takes effect. */
-  async during(run: () => Promise<void>): Promise<void> {
+  /** Lets {@link evict} take effect, until the result is disposed of. */
+  enable(): Disposable {
     const { apply } = LawExecutor.prototype
     const before = (executor: LawExecutor, number: number) => {
       this.applied = Math.max(this.applied, number)
@@ -32,11 +32,7 @@ export class Evictions {
       before(this, number)
       return apply.call(this, number, decree)
     }
-    try {
-      await run()
-    } finally {
-      LawExecutor.prototype.apply = apply
-    }
+    return { [Symbol.dispose]: () => Object.assign(LawExecutor.prototype, { apply }) }
   }
 
   /** Evicts all sessions but `spared`, before the first decree that no priest has applied yet. */

@@ -64,7 +64,6 @@ function lawOf({ fee, commands, revision, flaw }: Release): DefinedLaw {
   })
 }
 
-const FAULTS_MS = 12_000
 const CALL_MS = 2_000
 const END_MS = 90_000
 
@@ -80,6 +79,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   /** Each call's result by token; undefined if the call was reported to have no effect. */
   private readonly told = new Map<string, unknown>()
   private calls = 0
+  private isDone = false
 
   constructor(world: World, hosts: readonly PriestHost[], chance: Chance) {
     const plan = { name: 'team', at: [], learn: false, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
@@ -94,20 +94,18 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     for (const host of hosts) host.deployed = lawOf(this.release)
   }
 
-  /** @param endFaults returns whether a majority still has its ledgers */
-  async run(endFaults: () => boolean): Promise<void> {
-    const { scheduler, verdict } = this.world
-    let isDone = false
+  start(): void {
     void Promise.all([this.callOn(), this.callOn(), this.deployOn()]).then(async () => {
       await this.check()
       if (this.hosts.length >= 3 && this.chance.happens(1 / 2)) await this.differ()
-      isDone = true
+      this.isDone = true
     })
-    await scheduler.runUntil(() => false, FAULTS_MS)
-    this.finish()
-    if (!verdict.isClean || !endFaults()) return
-    await scheduler.runUntil(() => isDone, END_MS)
-    if (isDone || !verdict.isClean) return
+  }
+
+  /** Waits for the last calls and their checks. Call it after `finish`, once the faults have ended. */
+  async conclude(): Promise<void> {
+    const { scheduler, verdict } = this.world
+    if ((await scheduler.runUntil(() => this.isDone, END_MS)) || !verdict.isClean) return
     const states = this.hosts.map(({ name, status }) => `${name}: ${status?.ownLaw?.halted ?? status?.law?.state}`)
     verdict.noProgress(`the deploys of a law did not end (${states.join('; ')})`)
   }

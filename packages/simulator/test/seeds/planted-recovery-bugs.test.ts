@@ -4,7 +4,7 @@ import { LiveWatch } from '../../../citizen/src/watches/live-watch.ts'
 import { Predecessors } from '../../../priest/src/data-folder/succession.ts'
 import { Office } from '../../../synod/src/election/office.ts'
 import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.ts'
-import { drawsRefound } from '../../src/restore-run.ts'
+import { drawsRefound } from '../../src/runs/restore-run.ts'
 import { small } from './first-failure.ts'
 
 /** Several seeds may have to run until one shows the bug. */

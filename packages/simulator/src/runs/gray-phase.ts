@@ -1,8 +1,10 @@
-import { LastingFaults } from './faults/faults.ts'
-import type { CitizenPlan, GrayPlan } from './faults/plan.ts'
-import { Chance } from './world/chance.ts'
-import type { SimulatedCitizen } from './world/citizens.ts'
-import type { PriestHost, World } from './world/hosts.ts'
+import { LastingFaults } from '../faults/faults.ts'
+import type { GrayPlan } from '../faults/plan.ts'
+import { Chance } from '../world/chance.ts'
+import type { SimulatedCitizen } from '../world/citizens.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
+import type { Site } from './site.ts'
+import { becomesWhole, pass } from './waits.ts'
 
 /** After this long without a fault, all election timeouts are back to normal. */
 const CALM_MS = 33_000
@@ -27,34 +29,28 @@ const HELLOS_PER_RETURN = 10
 /** The hellos allowed from each peer to an absent priest, which accepts connections only to close them. */
 const HELLOS_PER_MS = 5 / 1_000
 
-export interface GraySite {
-  /** The voting priests, all caught up. */
-  readonly legislators: readonly PriestHost[]
-  /** The number of priests, including learners. */
-  readonly priestCount: number
-  readonly citizen: (plan: Pick<CitizenPlan, 'name' | 'at' | 'learn'>) => SimulatedCitizen
-}
-
 /**
  * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if writes
  * pause too long, too many ballots are tried, or the priests send too many bytes or hellos. `allowanceOf` computes
  * these bounds.
  */
-export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
+export async function runGrayPhase(site: Site): Promise<void> {
+  const { world, legislators } = site
+  const plan = world.plan.gray
+  if (plan === null) return
+  await becomesWhole(site)
   const { scheduler, links, monitor, verdict, trace } = world
-  const { legislators } = site
-  const pass = (ms: number) => scheduler.runUntil(() => !verdict.isClean, ms)
   const chance = new Chance(`${world.plan.seed}`).split('gray')
   const names = legislators.map(({ name }) => name)
   links.steadyBytesPerMs = plan.bytesPerMs
   for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = 0
-  await pass(CALM_MS)
+  await pass(world, CALM_MS)
 
   const presides = ({ name, status }: PriestHost) => Number(plan.strikesPresident && status?.president === name)
   const order = chance.shuffled(legislators).sort((a, b) => presides(b) - presides(a))
   const slow = order.at(-1)
   if (slow !== undefined) slow.diskLatency.steadyExtraMs = plan.slowSyncMs
-  const allowed = allowanceOf(world, plan, site)
+  const allowed = allowanceOf(world, plan, site.hosts.length)
   const writers = names.map((name) => site.citizen({ name: `g-${name}`, at: [name], learn: false }))
   const largeWriter = site.citizen({ name: 'g-large', at: names, learn: true })
   const faultsAt = scheduler.now + WARM_UP_MS
@@ -73,7 +69,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   }
   for (const [i, writer] of writers.entries())
     scheduler.after(chance.between(0, WRITE_EVERY_MS), () => write(writer, `g${i}`))
-  await pass(WARM_UP_MS)
+  await pass(world, WARM_UP_MS)
 
   // Count by the promises, because `status.ballot` is null at every priest during an election.
   const round = () => Math.max(...legislators.map(({ status }) => Number(status?.promised?.[0] ?? 0)))
@@ -90,7 +86,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
     )
   answered()
   const isPaused = () => scheduler.now - answeredAt > allowed.pauseMs
-  await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)
+  await pass(world, allowed.phaseMs, isPaused)
 
   const ballots = Math.max(0, round() - before.round)
   monitor.traffic = null
@@ -122,7 +118,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = null
 }
 
-function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: GrayPlan, { priestCount }: GraySite) {
+function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: GrayPlan, priestCount: number) {
   const all = [...priests, ...(rollChanges?.spares ?? [])]
   const farthestMs = Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
   const roundTripMs = 2 * (2 * farthestMs + links.latencyMs + links.jitterMs)

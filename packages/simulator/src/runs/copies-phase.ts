@@ -1,13 +1,13 @@
 import { askPatiently, findOriginal } from '@paxon/god'
 import { type FolderCopy, SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
-import type { DepositionSite } from './deposition-phase.ts'
-import { isLedgerFault } from './faults/ledger-faults.ts'
-import type { Plan } from './faults/plan.ts'
-import { awaited } from './restore-run.ts'
-import { Chance } from './world/chance.ts'
-import type { PriestHost, World } from './world/hosts.ts'
-import { SimulatedProcess } from './world/process.ts'
+import { isLedgerFault } from '../faults/ledger-faults.ts'
+import type { Plan } from '../faults/plan.ts'
+import { Chance } from '../world/chance.ts'
+import type { PriestHost, World } from '../world/hosts.ts'
+import { SimulatedProcess } from '../world/process.ts'
+import type { Site } from './site.ts'
+import { awaited, becomesWhole, pass } from './waits.ts'
 
 /** Whether a seed has an extra run in which machines are copied. A sole priest has no peer that could notice. */
 export const drawsCopies = ({ seed, priests }: Plan): boolean =>
@@ -30,13 +30,6 @@ export const planOfCopies = (plan: Plan): Plan => ({
   rival: null,
 })
 
-export interface CopiesSite {
-  readonly hosts: readonly PriestHost[]
-  readonly citizen: DepositionSite['citizen']
-  /** Starts all priests, passes a decree, and waits until all have it and can vote. Returns false on failure. */
-  readonly becomesWhole: () => Promise<boolean>
-}
-
 const KEY = 'copied'
 /** The deadline of each call, and how long a clone waits for an address. */
 const STEP_MS = 5_000
@@ -45,12 +38,17 @@ const BESIDE_MS = 3_000
 const CLONE = 'clone'
 
 /** Does to a healthy parliament what operators do with snapshots of machines, and checks what is promised for that. */
-export class CopiesPhase {
+export async function runCopiesPhase(site: Site): Promise<void> {
+  if (site.plan.copiesMachines) await new CopiesPhase(site).run()
+}
+
+class CopiesPhase {
   private readonly world: World
-  private readonly site: CopiesSite
+  private readonly site: Site
   private readonly chance: Chance
 
-  constructor(world: World, site: CopiesSite) {
+  constructor(site: Site) {
+    const { world } = site
     this.world = world
     this.site = site
     this.chance = new Chance(`${world.plan.seed}`).split('copies')
@@ -58,8 +56,10 @@ export class CopiesPhase {
   }
 
   async run(): Promise<void> {
-    if (await this.site.becomesWhole()) await this.revertFollower()
-    if (this.world.verdict.isClean && (await this.site.becomesWhole())) await this.cloneAndMove()
+    await becomesWhole(this.site)
+    await this.revertFollower()
+    await becomesWhole(this.site)
+    await this.cloneAndMove()
   }
 
   /** Reverts a follower while all other priests that have the last write are down. */
@@ -70,12 +70,12 @@ export class CopiesPhase {
     const witnesses = followers.slice(0, Math.floor(site.hosts.length / 2))
     const majority = site.hosts.filter((host) => !witnesses.includes(host))
     const copy = copied.disk.copyOf(copied.folder)
-    if (!(await site.becomesWhole())) return
-    await this.pass(BESIDE_MS)
+    await becomesWhole(site)
+    await pass(world, BESIDE_MS)
     for (const host of witnesses) host.losePower()
     const writer = site.citizen({ name: 'copies-writer', at: majority.map(({ name }) => name), learn: false })
     writer.put(KEY, STEP_MS)
-    await this.pass(STEP_MS, () => writer.openCalls === 0)
+    await pass(world, STEP_MS, () => writer.openCalls === 0)
     writer.close()
 
     this.log(`${copied.name} is reverted, and meets only ${witnesses.map(({ name }) => name).join(', ')}`)
@@ -85,7 +85,7 @@ export class CopiesPhase {
     for (const host of [copied, ...witnesses]) host.start()
     const reader = site.citizen({ name: 'copies-reader', at: witnesses.map(({ name }) => name), learn: false })
     reader.get(KEY, STEP_MS)
-    await this.pass(2 * STEP_MS, () => reader.openCalls === 0)
+    await pass(world, 2 * STEP_MS, () => reader.openCalls === 0)
     reader.close()
     for (const host of majority) host.start()
   }
@@ -103,8 +103,8 @@ export class CopiesPhase {
       host.hostname = hostname
       world.links.addPriestHost(hostname)
       host.start()
-      if (!(await site.becomesWhole())) return
-      await this.pass(BESIDE_MS)
+      await becomesWhole(site)
+      await pass(world, BESIDE_MS)
       await this.expectOriginal(host, clone, host.url)
     }
   }
@@ -122,17 +122,12 @@ export class CopiesPhase {
     }
     const search = findOriginal(disk, folder, (url) => askPatiently(url, access, STEP_MS))
     const found = await awaited(this.world, search)
-    if (found === expected || !verdict.isClean) return
+    if (found === expected) return
     verdict.wrong(
       expected === null
         ? `${name} may not move, since it takes the priest at ${found} for its original`
         : `a clone of ${name} would start, although the original runs at ${expected}`,
     )
-  }
-
-  private pass(ms: number, isOver = () => false): Promise<boolean> {
-    const { scheduler, verdict } = this.world
-    return scheduler.runUntil(() => isOver() || !verdict.isClean, ms)
   }
 
   private log(text: string): void {

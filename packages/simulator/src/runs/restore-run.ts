@@ -3,16 +3,20 @@ import { KeyValueLaw } from '@paxon/law'
 import { readLedger, SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { KEYS, SwitchChecker, type Which } from './checkers/switches.ts'
-import { Faults } from './faults/faults.ts'
-import { isLedgerFault } from './faults/ledger-faults.ts'
-import { GOD, type Plan } from './faults/plan.ts'
-import { Chance } from './world/chance.ts'
-import { FollowingProgram } from './world/followers.ts'
-import { GodHost } from './world/god-host.ts'
-import { FIRST_DATE, PriestHost, type World } from './world/hosts.ts'
-import { SimulatedProcess } from './world/process.ts'
-import { attempt, type ProgramPlan, SimulatedProgram, steady } from './world/programs.ts'
+import { KEYS, SwitchChecker, type Which } from '../checkers/switches.ts'
+import { Faults } from '../faults/faults.ts'
+import { isLedgerFault } from '../faults/ledger-faults.ts'
+import { GOD } from '../faults/plan.ts'
+import { Chance } from '../world/chance.ts'
+import { FollowingProgram } from '../world/followers.ts'
+import { GodHost } from '../world/god-host.ts'
+import { FIRST_DATE, PriestHost, type World } from '../world/hosts.ts'
+import { SimulatedProcess } from '../world/process.ts'
+import { attempt, type ProgramPlan, SimulatedProgram, steady } from '../world/programs.ts'
+import { checkAllReplies } from './final-checks.ts'
+import { checkersOf, type Site } from './site.ts'
+import { play, type Scenario } from './skeleton.ts'
+import { awaited, pass } from './waits.ts'
 
 /**
  * One seed in eight has an extra run, in which the parliament is replaced under programs that follow it. One in sixteen
@@ -43,84 +47,89 @@ interface Written {
   readonly names: readonly string[]
 }
 
-export interface RestoreSite {
-  /** The priests and the god of the first parliament, which is founded, and their faults. */
-  readonly hosts: readonly PriestHost[]
-  readonly god: GodHost
-  readonly faults: Faults
-  /** Returns a world with the same time and links, but fresh checkers. */
-  readonly worldWith: (plan: Plan) => World
-}
-
 /**
  * Replaces a parliament at the same addresses, by a restore from an older backup, by `refound` or by a new founding,
  * while programs with `followRestore` use it. The plan is that of the run with programs, and both parliaments suffer its faults.
  */
-export class RestoreRun {
+export const restoreRun = (site: Site): Promise<void> => play(site, new Replacement(site))
+
+class Replacement implements Scenario {
+  /** The faults of the parliament that is running. */
+  faults: Faults
+  private programs: readonly FollowingProgram[] = []
+  /** The priests that `refound` has taken for lost. */
+  private lost: readonly PriestHost[] = []
+  /** The priests of the first parliament. */
+  private readonly hosts: readonly PriestHost[]
   private readonly world: World
-  private readonly site: RestoreSite
+  private readonly site: Site
   private readonly chance: Chance
   private readonly checker: SwitchChecker
 
   /** Must be created before the priests start. */
-  constructor(world: World, site: RestoreSite) {
+  constructor(site: Site) {
+    const { world } = site
+    this.faults = site.faults
+    this.hosts = site.hosts
     this.world = world
     this.site = site
     this.chance = new Chance(`${world.plan.seed}`).split('restore')
     this.checker = new SwitchChecker(world.verdict)
-    this.observe(site.hosts, 'former')
+    this.observe(this.hosts, 'former')
   }
 
-  async run(): Promise<void> {
+  async strike(): Promise<void> {
     const { world, site, chance, checker } = this
-    const { scheduler, verdict, trace, plan } = world
+    const { scheduler, trace, plan } = world
     const { services = [], ttlMs = 0 } = plan.programs ?? {}
     const isRefound = drawsRefound(plan.seed)
     // After `refound`, only some of the addresses have a priest.
     const urlsOf = (at: readonly string[]) =>
-      site.hosts.filter(({ name }) => isRefound || at.includes(name)).map(({ url }) => url)
-    const programs = services.map((service) => {
+      this.hosts.filter(({ name }) => isRefound || at.includes(name)).map(({ url }) => url)
+    this.programs = services.map((service) => {
       const of = { ...service, ttlMs, followRestore: true } as const
       return new FollowingProgram(world, of, urlsOf(service.at), chance.split(service.name), checker)
     })
-    for (const program of programs) program.begin()
+    for (const program of this.programs) program.begin()
     site.faults.begin()
-    await this.pass(chance.logBetween(...STEP_MS.backup))
-    const operator = new Operator(world, site.hosts, chance.split('operator'))
+    await pass(world, chance.logBetween(...STEP_MS.backup))
+    const operator = new Operator(world, this.hosts, chance.split('operator'))
     if (chance.happens(RESTORE_SHARE)) await operator.backUp()
-    await this.pass(chance.logBetween(...STEP_MS.end))
-    if (!verdict.isClean) return
+    await pass(world, chance.logBetween(...STEP_MS.end))
 
     site.faults.end()
     trace.log(scheduler.now, '*', 'the parliament is destroyed')
     site.god.leave()
-    for (const host of site.hosts) host.switchOff()
+    for (const host of this.hosts) host.switchOff()
     operator.close()
-    await this.pass(chance.logBetween(...STEP_MS.outage))
+    await pass(world, chance.logBetween(...STEP_MS.outage))
     const refounded = isRefound ? await this.refound() : null
     // A priest without a founding would join the new parliament, and the first one's checkers cannot follow it there.
-    const lost = site.hosts.filter(
+    this.lost = this.hosts.filter(
       ({ name, disk, folder }) =>
         refounded?.names.includes(name) === false && readLedger(disk, folder)?.durableState.founding != null,
     )
-    for (const host of site.hosts) if (!lost.includes(host)) host.destroy()
-    const faults = this.replace(refounded ?? (await this.restore(operator.backup)))
-    faults.begin()
-    await this.pass(FAULTS_MS)
-    faults.end()
-    world.messengers.becomeReliable()
-    for (const program of programs) program.finish()
+    for (const host of this.hosts) if (!this.lost.includes(host)) host.destroy()
+    this.faults = this.replace(refounded ?? (await this.restore(operator.backup)))
+    this.faults.begin()
+    await pass(world, FAULTS_MS)
+  }
 
+  async check(): Promise<void> {
+    const { world, chance, programs } = this
+    const { verdict } = world
+    for (const program of programs) program.finish()
     const owed = () => programs.flatMap(({ owed }) => [...owed]).join(', ')
-    if (!(await this.until(() => programs.every(({ hasEnded }) => hasEnded), JOBS_MS)))
+    if (!(await pass(world, JOBS_MS, () => programs.every(({ hasEnded }) => hasEnded))))
       return verdict.noProgress(`these jobs did not succeed in the new parliament: ${owed()}`)
-    const reader = new Operator(world, site.hosts, chance.split('reader'))
+    const reader = new Operator(world, this.hosts, chance.split('reader'))
     const state = await reader.read()
-    if (!(await this.until(() => programs.every(({ mirrored }) => mirrored === state), MIRRORS_MS)))
+    if (!(await pass(world, MIRRORS_MS, () => programs.every(({ mirrored }) => mirrored === state))))
       verdict.wrong(
         `the store has ${state}, and the mirrors have ${programs.map(({ mirrored }) => mirrored).join('; ')}`,
       )
-    await this.bringBack(lost)
+    await this.bringBack(this.lost)
+    checkAllReplies(this.site)
   }
 
   /** Starts the priests that were taken for lost. Those that still have a vote must stop by themselves. */
@@ -128,7 +137,7 @@ export class RestoreRun {
     if (lost.length === 0) return
     this.world.trace.log(this.world.scheduler.now, '*', 'the lost priests return')
     for (const host of lost) host.startReplaced()
-    await this.pass(STOP_MS)
+    await pass(this.world, STOP_MS)
     const running = lost.filter((host) => host.isSeated).map(({ name }) => name)
     if (running.length > 0)
       this.world.verdict.wrong(`${running.join(', ')} of the former parliament still run beside its successor`)
@@ -141,7 +150,8 @@ export class RestoreRun {
     // The checkers of seats replay the roll from decree 1, and so could not follow a readmission after a restore.
     const spared = Object.entries(plan.faults).filter(([fault]) => !isLedgerFault(fault))
     const priests = plan.priests.filter(({ name }) => written?.names.includes(name) ?? true)
-    const world = this.site.worldWith({ ...plan, priests, faults: Object.fromEntries(spared) })
+    const changed = { ...this.world, plan: { ...plan, priests, faults: Object.fromEntries(spared) } }
+    const world = { ...changed, ...checkersOf(changed) }
     const hosts = priests.map((priest) => new PriestHost(world, priest, chance.split(priest.name)))
     world.monitor.hosts = hosts
     this.observe(hosts, 'new')
@@ -169,15 +179,15 @@ export class RestoreRun {
     if (file === null) return null
     const desk = this.desk(this.chance.split('new parliament').split('folders'))
     const restored = await awaited(this.world, restore({ ...desk, file }))
-    return restored && { how: 'the backup is restored', disk: desk.disk, names: restored.priests }
+    return { how: 'the backup is restored', disk: desk.disk, names: restored.priests }
   }
 
   /** Runs the product's `refound` on the ledgers of a minority. @returns null if they are too damaged for that */
   private async refound(): Promise<Written | null> {
-    const { world, site } = this
+    const { world } = this
     const chance = this.chance.split('refound')
     const desk = this.desk(chance)
-    const left = chance.shuffled(site.hosts).slice(0, chance.integer(1, Math.max(1, Math.floor(site.hosts.length / 2))))
+    const left = chance.shuffled(this.hosts).slice(0, chance.integer(1, Math.max(1, Math.floor(this.hosts.length / 2))))
     for (const { name, disk, folder } of left) desk.disk.putBack(`/saved/${name}`, disk.copyOf(folder))
     const priests = left.map(({ name }) => name)
     const law = new KeyValueLaw()
@@ -196,15 +206,6 @@ export class RestoreRun {
 
   private observe(hosts: readonly PriestHost[], which: Which): void {
     for (const host of hosts) host.onStore = (law) => this.checker.observe(law, which)
-  }
-
-  private pass(ms: number): Promise<boolean> {
-    return this.until(() => false, ms)
-  }
-
-  private until(condition: () => boolean, ms: number): Promise<boolean> {
-    const { scheduler, verdict } = this.world
-    return scheduler.runUntil(() => condition() || !verdict.isClean, ms)
   }
 }
 
@@ -230,18 +231,8 @@ class Operator extends SimulatedProgram<ProgramPlan> {
   }
 
   /** Returns the values of all keys, in the format of `FollowingProgram.mirrored`. */
-  async read(): Promise<string | undefined> {
+  async read(): Promise<string> {
     const reads = Promise.all(KEYS.map((key) => this.citizen.get(key, { deadlineMs: OPERATOR_MS })))
-    return (await awaited(this.world, reads))?.map(({ value }) => value).join()
+    return (await awaited(this.world, reads)).map(({ value }) => value).join()
   }
-}
-
-/** Lets virtual time pass until `promise` has settled. @returns null if the run has failed before that */
-export async function awaited<T>({ scheduler }: World, promise: Promise<T>): Promise<T | null> {
-  let isSettled = false
-  const settle = () => {
-    isSettled = true
-  }
-  promise.then(settle, settle)
-  return (await scheduler.runUntil(() => isSettled, Number.POSITIVE_INFINITY)) ? promise : null
 }

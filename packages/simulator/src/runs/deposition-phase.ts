@@ -1,7 +1,7 @@
-import type { CitizenPlan } from './faults/plan.ts'
-import { Chance } from './world/chance.ts'
-import type { SimulatedCitizen } from './world/citizens.ts'
-import type { PriestHost, World } from './world/hosts.ts'
+import { Chance } from '../world/chance.ts'
+import type { PriestHost } from '../world/hosts.ts'
+import type { Site } from './site.ts'
+import { becomesWhole, pass } from './waits.ts'
 
 const KEY = 'deposed'
 /** The deadline of each call, and the longest wait for each step. */
@@ -14,28 +14,23 @@ const FIRST_READS = 4
 /** The pause between the steps of a network partition. */
 const GAP_MS = [20, 400] as const
 
-export interface DepositionSite {
-  /** The voting priests, all caught up. */
-  readonly legislators: readonly PriestHost[]
-  /** The priest with much longer timeouts. */
-  readonly patient: PriestHost
-  readonly citizen: (plan: Pick<CitizenPlan, 'name' | 'at' | 'learn'>) => SimulatedCitizen
-}
-
 /**
  * Tries to provoke stale reads. It makes the "patient" priest (which has long timeouts) president and partitions it
  * from the majority. A successor passes a write while clients still read from the old president. With equal timeouts,
  * the old president would resign before the successor is ready. The usual checkers verify the calls. No progress is
  * required, so failed steps are ignored.
  */
-export async function runDepositionPhase(world: World, site: DepositionSite): Promise<void> {
-  const { scheduler, links, verdict, trace, monitor, reached } = world
-  const { legislators, patient } = site
+export async function runDepositionPhase(site: Site): Promise<void> {
+  const { world, legislators } = site
+  const patient = legislators.find(({ name }) => name === world.plan.patient?.priest)
+  if (patient === undefined || legislators.length < 3) return
+  await becomesWhole(site)
+  const { scheduler, links, trace, monitor, reached } = world
   const chance = new Chance(`${world.plan.seed}`).split('depositions')
   const clients = new Map(
     legislators.map(({ name }) => [name, site.citizen({ name: `d-${name}`, at: [name], learn: false })]),
   )
-  const until = (isTrue: () => boolean, ms = STEP_MS) => scheduler.runUntil(() => isTrue() || !verdict.isClean, ms)
+  const until = (isTrue: () => boolean, ms = STEP_MS) => pass(world, ms, isTrue)
   const pause = () => until(() => false, chance.logBetween(...GAP_MS))
   const read = (name: string) => clients.get(name)?.get(KEY, STEP_MS)
   const isIdle = (name: string) => clients.get(name)?.openCalls === 0
