@@ -75,12 +75,22 @@ export const READS = [
   },
   {
     name: 'list-skips-invalid',
-    edit: ['packages/citizen/src/json/typed-entries.ts', 'this.#hasListener ? this.#read', 'true ? this.#read'],
+    edit: ['packages/citizen/src/json/typed-entries.ts', 'if (this.#onInvalid === undefined) throw error', ''],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a list and a page'],
   },
   {
+    name: 'mirror-hides-invalid',
+    edit: ['packages/citizen/src/watches/mirror.ts', ' || this.flaw !== undefined) return false', ') return false'],
+    test: ['packages/citizen/test/json/json.heavy.test.ts', 'takes a mirror out of touch'],
+  },
+  {
+    name: 'rounded-decimal',
+    edit: ['packages/citizen/src/json/stored-digits.ts', 'if (respelt.size === 0) return json', 'return json'],
+    test: ['packages/citizen/test/json/typed-update.heavy.test.ts', 'digit for digit'],
+  },
+  {
     name: 'wait-skips-invalid',
-    edit: ['packages/citizen/src/json/json-keys.ts', 'options, checkComplete)', 'options)'],
+    edit: ['packages/citizen/src/watches/wait-for.ts', 'if (mirror.flaw !== undefined) throw mirror.flaw', ''],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a waitFor whose condition holds'],
   },
 ]

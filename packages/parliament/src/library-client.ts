@@ -40,6 +40,7 @@ export {
   InvalidValue,
   type JsonChange,
   type JsonKeys,
+  type JsonMirror,
   type JsonOptions,
   type KeyChange,
   type KeyEntry,

@@ -50,18 +50,22 @@ import {
   type Soon,
   type StandardSchema,
 } from './json-codec.ts'
-import { type JsonChange, TypedReader } from './typed-entries.ts'
-import { TypedUpdate } from './typed-update.ts'
+import { withStoredDigits } from './stored-digits.ts'
+import { type JsonChange, type JsonMirror, TypedReader } from './typed-entries.ts'
+import { TypedUpdate, updateRefusal } from './typed-update.ts'
 
 /** Options of `json`. */
 export interface JsonOptions {
   /**
-   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list or
-   * page throws, as does a `waitFor` whose condition holds. A watch or mirror warns with `PAXON_INVALID_VALUE`, up to
-   * ten times a minute.
+   * Called for each invalid stored value in a list, page, watch or mirror, which then skips it. Without it, a list,
+   * page or watch throws, as does a `waitFor` whose condition holds. A mirror is then not `inTouch`, and warns with
+   * `PAXON_INVALID_VALUE`, up to ten times a minute.
    */
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
+
+const UNCLEAR_DIGITS =
+  'could be any of several stored numbers that JavaScript cannot tell apart. Store such numbers as strings.'
 
 type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
 
@@ -173,7 +177,8 @@ export class JsonKeys<Input, Output = Input> {
 
   /**
    * Reads, changes and writes a key, and retries if somebody else wrote it in between. Stored fields that the schema
-   * does not know, or that `change` returns unchanged, are preserved. Everything else is treated as the schema's input.
+   * does not know, or that `change` returns unchanged, are preserved, numbers digit for digit. Everything else is
+   * treated as the schema's input.
    * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. For a
    * stored `null`, `exists` is true, and returning null keeps it.
    * @throws InvalidValue if the stored or new value is invalid, or if an untouched field cannot be preserved
@@ -193,7 +198,8 @@ export class JsonKeys<Input, Output = Input> {
         const to = await change(old === null ? null : old.value, old !== null)
         if (to === null) last = old?.value === null ? old : null
         else last = await (typed?.encode(to) ?? this.#codec.encode(whole, to))
-        return last?.text ?? null
+        if (last === null || text === null) return last?.text ?? null
+        return withStoredDigits(last.text, text, (path) => updateRefusal(whole, path, UNCLEAR_DIGITS))
       }
       const updated = await update(this.#parts, whole, changeText, rest)
       return (last === null ? updated : { ...updated, value: last.value }) as Updated<Output>
@@ -276,7 +282,10 @@ export class JsonKeys<Input, Output = Input> {
     return { ...read, entries: await this.#reader.listed(read.entries) }
   }
 
-  /** Watches the keys, by default all. Invalid values are skipped. */
+  /**
+   * Watches the keys, by default all.
+   * @throws InvalidValue in the loop, in place of an event with an invalid value. With `onInvalid` it is skipped.
+   */
   watch(
     what?: Watched,
     options?: WatchOptions,
@@ -286,9 +295,9 @@ export class JsonKeys<Input, Output = Input> {
 
   /**
    * Returns a read-only map that tracks the keys, by default all. A key whose value becomes invalid keeps its last
-   * valid one.
+   * valid one, and is listed in `invalid`. Without `onInvalid`, the mirror is not `inTouch` meanwhile.
    */
-  mirror(what?: Watched, options?: MirrorOptions): Mirror<Output> {
+  mirror(what?: Watched, options?: MirrorOptions): JsonMirror<Output> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
   }
 
@@ -302,13 +311,8 @@ export class JsonKeys<Input, Output = Input> {
     options?: WaitForOptions,
   ): Promise<Mirror<Output>> {
     const { watches, clock } = this.#parts
-    const hidden = new Map<string, InvalidValue>()
-    const open = (limits: CallOptions) => watches.mirror(this.#topic(what), limits, this.#reader.forMirror(hidden))
-    // The mirror lacks an invalid value or shows an older one, so the condition may be false of the stored keys.
-    const checkComplete = () => {
-      for (const error of hidden.values()) throw error
-    }
-    return yielding(clock, waitFor(open, condition, options, checkComplete))
+    const open = (limits: CallOptions) => watches.mirror(this.#topic(what), limits, this.#reader.forMirror())
+    return yielding(clock, waitFor(open, condition, options))
   }
 
   get #lists(): ListReader {

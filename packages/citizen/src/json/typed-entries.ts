@@ -1,5 +1,6 @@
 import { type Clock, warn } from '@paxon/messenger'
 import type { Entry } from '../keys/list.ts'
+import type { Conversion, Mirror } from '../watches/mirror.ts'
 import type { WatchEvent } from '../watches/watch-event.ts'
 import type { Decoded, InvalidValue, JsonCodec } from './json-codec.ts'
 
@@ -10,6 +11,15 @@ export type JsonChange<Value> = { readonly key: string; readonly version: number
 )
 export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
 
+/** A mirror of typed keys. */
+export interface JsonMirror<Value> extends Mirror<Value> {
+  /** The keys whose stored value is invalid now. The map has the last valid value of each, if it has seen one. */
+  readonly invalid: ReadonlySet<string>
+}
+
+/** Decodes a stored value. Null means that it is skipped. */
+type Read<Value> = (key: string, text: string) => Promise<Decoded<Value> | null>
+
 /** Limits the warnings about invalid values, so that a prefix full of unrelated data does not flood the log. */
 const WARNINGS_A_MINUTE = 10
 
@@ -18,29 +28,18 @@ export class TypedReader<Value> {
   readonly #prefix: string
   readonly #codec: JsonCodec<Value>
   readonly #clock: Clock
-  readonly #onInvalid: (error: InvalidValue) => unknown
-  readonly #hasListener: boolean
+  readonly #onInvalid: ((error: InvalidValue) => unknown) | undefined
   #warnings = { minute: -1, count: 0 }
 
   constructor(prefix: string, codec: JsonCodec<Value>, clock: Clock, onInvalid?: (error: InvalidValue) => unknown) {
     this.#prefix = prefix
     this.#codec = codec
     this.#clock = clock
-    this.#hasListener = onInvalid !== undefined
-    this.#onInvalid = onInvalid ?? (({ message }) => this.#warn(message))
+    this.#onInvalid = onInvalid
   }
 
-  /**
-   * Decodes the entries of a list. A list that ends normally is taken for complete, so it skips an invalid value only
-   * if the program has asked for that with `onInvalid`.
-   * @throws InvalidValue
-   */
-  listed(entries: readonly Entry[]): Promise<Entry<Value>[]> {
-    return this.#entries(entries, this.#hasListener ? this.#read : async (key, text) => this.#codec.decode(key, text))
-  }
-
-  /** Decodes entries and strips the key prefix. By default, invalid values are reported and skipped. */
-  async #entries(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
+  /** Decodes entries and strips the key prefix. @throws InvalidValue unless there is `onInvalid` */
+  async listed(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
     const all = entries.map(async (entry) => {
       const decoded = entry.value === undefined ? undefined : await read(entry.key, entry.value)
       const typed = { ...entry, key: entry.key.slice(this.#prefix.length), ...(decoded && { value: decoded.value }) }
@@ -49,12 +48,13 @@ export class TypedReader<Value> {
     return (await Promise.all(all)).flat()
   }
 
+  /** @throws InvalidValue unless there is `onInvalid` */
   async event(event: WatchEvent, read = this.#read): Promise<JsonEvent<Value>> {
     if (event.kind === 'seen') return event
-    if (event.kind === 'state') return { ...event, entries: await this.#entries(event.entries, read) }
+    if (event.kind === 'state') return { ...event, entries: await this.listed(event.entries, read) }
     const changes = event.changes.map(async ({ key, value, version }): Promise<JsonChange<Value>[]> => {
       if (value === null) return [{ key: key.slice(this.#prefix.length), value, version, deleted: true }]
-      return (await this.#entries([{ key, value, version }], read)).map((entry) => ({ ...entry, deleted: false }))
+      return (await this.listed([{ key, value, version }], read)).map((entry) => ({ ...entry, deleted: false }))
     })
     return { ...event, changes: (await Promise.all(changes)).flat() }
   }
@@ -63,50 +63,47 @@ export class TypedReader<Value> {
    * Returns an event decoder for one mirror. It remembers each key's last valid value, and substitutes it for an
    * invalid one, even when the full state is resent. If a key's JSON is unchanged, it returns the same object, so the
    * mirror reports no change.
-   * @param hidden kept up to date with the keys whose stored value is invalid, unless there is `onInvalid`
    */
-  forMirror(hidden?: Map<string, InvalidValue>): (event: WatchEvent) => Promise<JsonEvent<Value>> {
+  forMirror(): Conversion<Value> {
     const good = new Map<string, Decoded<Value>>()
     /** While a full state is arriving: the known keys that it has not included yet. */
     let missing = new Set<string>()
-    const read = async (key: string, text: string) => {
-      const last = good.get(key)
-      hidden?.delete(key)
-      const decoded = last?.text === text ? last : ((await this.#read(key, text, hidden)) ?? last)
-      if (decoded !== undefined) good.set(key, decoded)
-      missing.delete(key)
-      return decoded ?? null
-    }
-    return async (event) => {
-      if (event.kind === 'state' && event.first) {
-        missing = new Set(good.keys())
-        hidden?.clear()
-      }
-      const typed = await this.event(event, read)
+    const convert = async (event: WatchEvent) => {
+      const invalid = new Map<string, InvalidValue>()
+      if (event.kind === 'state' && event.first) missing = new Set(good.keys())
+      const typed = await this.event(event, async (key, text) => {
+        missing.delete(key)
+        try {
+          if (good.get(key)?.text !== text) good.set(key, await this.#codec.decode(key, text))
+        } catch (error) {
+          invalid.set(key.slice(this.#prefix.length), error as InvalidValue)
+          this.#report(error as InvalidValue)
+        }
+        return good.get(key) ?? null
+      })
       if (event.kind === 'state' && !event.more) for (const key of missing) good.delete(key)
-      for (const { key, value } of event.kind === 'change' ? event.changes : []) {
-        if (value !== null) continue
-        good.delete(key)
-        hidden?.delete(key)
-      }
-      return typed
+      for (const { key, value } of event.kind === 'change' ? event.changes : []) if (value === null) good.delete(key)
+      return { ...typed, invalid }
     }
+    return { convert, mayHide: this.#onInvalid !== undefined }
   }
 
-  readonly #read = async (
-    key: string,
-    text: string,
-    hidden?: Map<string, InvalidValue>,
-  ): Promise<Decoded<Value> | null> => {
+  /** What ends normally is taken for complete, so an invalid value is skipped only if the program has asked for that. */
+  readonly #read: Read<Value> = async (key, text) => {
     try {
       return await this.#codec.decode(key, text)
     } catch (error) {
-      if (!this.#hasListener) hidden?.set(key, error as InvalidValue)
-      new Promise((resolve) => resolve(this.#onInvalid(error as InvalidValue))).catch((thrown) =>
-        this.#warn(`${(error as InvalidValue).message} The listener onInvalid then threw: ${thrown}`),
-      )
+      if (this.#onInvalid === undefined) throw error
+      this.#report(error as InvalidValue)
       return null
     }
+  }
+
+  #report(error: InvalidValue): void {
+    const listener = this.#onInvalid ?? (() => this.#warn(error.message))
+    new Promise((resolve) => resolve(listener(error))).catch((thrown) =>
+      this.#warn(`${error.message} The listener onInvalid then threw: ${thrown}`),
+    )
   }
 
   #warn(message: string): void {

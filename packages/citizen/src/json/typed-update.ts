@@ -4,7 +4,6 @@ import { quoted } from '@paxon/wire'
 import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.ts'
 import { agrees, fingerprint, isFields } from './fingerprint.ts'
 import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.ts'
-import { roundedIn } from './large-integers.ts'
 import { isAmong, Origin, shapeBelow } from './origins.ts'
 
 /** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
@@ -44,18 +43,6 @@ export class TypedUpdate<Output> {
 
   /** @throws InvalidValue if `result` is invalid, or storing it would cause an unintended change */
   async encode(result: unknown): Promise<Decoded<Output>> {
-    const merged = await this.#merge(result)
-    const rounded = roundedIn(this.#text)
-    if (rounded.size === 0) return merged
-    // The schema has hidden some large stored integers. `JSON.parse` rounded them, so writing them back would corrupt
-    // them.
-    for (const { value, path } of partsOf(JSON.parse(merged.text)))
-      if (rounded.has(value))
-        throw this.#refusal(path, 'is an integer above 2^53 that would be rounded. Store it as a string.')
-    return merged
-  }
-
-  async #merge(result: unknown): Promise<Decoded<Output>> {
     await this.#pause()
     const draft = new Draft(this.#root, result)
     if (draft.partialList !== null)
@@ -153,9 +140,13 @@ export class TypedUpdate<Output> {
   }
 
   #refusal(path: Path, why: string): InvalidValue {
-    const message = `The update of ${quoted(this.#key)} was not written: ${pathText(path) || 'the value'} ${why}`
-    return new InvalidValue(message, this.#key, path, undefined)
+    return updateRefusal(this.#key, path, why)
   }
+}
+
+export function updateRefusal(key: string, path: Path, why: string): InvalidValue {
+  const message = `The update of ${quoted(key)} was not written: ${pathText(path) || 'the value'} ${why}`
+  return new InvalidValue(message, key, path, undefined)
 }
 
 /**

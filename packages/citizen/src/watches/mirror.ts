@@ -29,7 +29,7 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
    * Whether the map is known to be at most 5 s out of date (longer with `roundTripMs`), as confirmed by a majority.
    * While false, the map keeps its values, which may be stale, and catches up by itself. It is also false while the
-   * mirror reloads a state of more than 1 MiB.
+   * mirror reloads a state of more than 1 MiB, and while a typed mirror without `onInvalid` has an invalid value.
    */
   readonly inTouch: boolean
   /** The map shows the state as of this decree; 0 before it is ready. */
@@ -69,8 +69,18 @@ export interface Confirmed {
 export type KeysEvent<Value> = WatchEvent<
   Value,
   { readonly key: string; readonly value: Value | null; readonly deleted?: boolean }
->
+> & {
+  /** The keys of this event whose stored value is invalid, and why. The event has their last valid value or omits them. */
+  readonly invalid?: ReadonlyMap<string, Error>
+}
 export type MirrorEvent<Value = string> = KeysEvent<Value> | Confirmed
+
+/** How a mirror gets typed values. */
+export interface Conversion<Value> {
+  readonly convert: (event: WatchEvent) => Promise<KeysEvent<Value>>
+  /** Whether the program accepts that invalid values are hidden. If not, the mirror is not `inTouch` while it has one. */
+  readonly mayHide: boolean
+}
 
 export interface KeyMirrorOptions<Value> {
   readonly events: AsyncIterableIterator<MirrorEvent<Value>, undefined>
@@ -81,6 +91,8 @@ export interface KeyMirrorOptions<Value> {
   readonly inTouchMs: number
   /** Whether the mirror may start from a state that no majority has confirmed. */
   readonly isLocal: boolean
+  /** See `Conversion`. */
+  readonly mayHide: boolean
   /** The error at the deadline if no priest has served the watch. */
   readonly notServed: () => ParliamentError
 }
@@ -96,10 +108,13 @@ export class KeyMirror<Value> implements Mirror<Value> {
   /** What the program sees. */
   #shown = new Map<string, Value>()
   #shownDecree = 0
+  #shownInvalid = new Map<string, Error>()
   /**
    * The map that events are applied to. It is `#shown`, except before the mirror is ready and while a state is loading.
    */
   #values: Map<string, Value> | null = null
+  /** The keys of `#values` whose stored value is invalid. It becomes `#shownInvalid` with `#values`. */
+  #invalid = new Map<string, Error>()
   #decree = 0
   /** Whether all pages of the latest state have arrived. */
   #isWhole = false
@@ -126,7 +141,17 @@ export class KeyMirror<Value> implements Mirror<Value> {
   }
 
   get inTouch(): boolean {
-    return this.#confirmedAsOf !== null && msSince(this.#confirmedAsOf, this.#options.clock) < this.#options.inTouchMs
+    if (this.#confirmedAsOf === null || this.flaw !== undefined) return false
+    return msSince(this.#confirmedAsOf, this.#options.clock) < this.#options.inTouchMs
+  }
+
+  get invalid(): ReadonlySet<string> {
+    return new Set(this.#shownInvalid.keys())
+  }
+
+  /** The error of an invalid value that the map hides against the program's will. */
+  get flaw(): Error | undefined {
+    return this.#options.mayHide || this.#shownInvalid.size === 0 ? undefined : this.#shownInvalid.values().next().value
   }
 
   get decree(): number {
@@ -197,6 +222,7 @@ export class KeyMirror<Value> implements Mirror<Value> {
       if (this.#state === 'over') return
       if (event.kind === 'confirmed') this.#confirmed(event)
       else this.#apply(event)
+      this.#tellTouch()
     }
   }
 
@@ -205,6 +231,7 @@ export class KeyMirror<Value> implements Mirror<Value> {
     if (values === null) return
     this.#values = values
     this.#decree = event.decree
+    this.#noteInvalid(event)
     if (event.kind === 'state') {
       for (const { key, value } of event.entries) values.set(key, value)
       this.#isWhole = !event.more
@@ -225,6 +252,12 @@ export class KeyMirror<Value> implements Mirror<Value> {
     if (this.#state !== 'ready') return
     this.#shownDecree = this.#decree
     if (changes.length > 0) this.#tell(this.#changeListeners, changes)
+  }
+
+  #noteInvalid(event: KeysEvent<Value>): void {
+    if (event.kind === 'state' && event.first) this.#invalid = new Map()
+    if (event.kind === 'change') for (const { key } of event.changes) this.#invalid.delete(key)
+    for (const [key, error] of event.invalid ?? []) this.#invalid.set(key, error)
   }
 
   #confirmed({ asOf }: Confirmed): void {
@@ -250,6 +283,7 @@ export class KeyMirror<Value> implements Mirror<Value> {
     const isFirst = this.#state === 'new'
     this.#state = 'ready'
     this.#shown = values
+    this.#shownInvalid = this.#invalid
     this.#shownDecree = this.#decree
     if (isFirst || changes.length > 0) this.#tell(this.#changeListeners, changes)
   }
@@ -260,6 +294,10 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.#confirmedAsOf = asOf
     if (asOf !== null)
       this.#stopTimer = clock.after(Math.max(0, inTouchMs - msSince(asOf, clock)), () => this.#setConfirmed(null))
+    this.#tellTouch()
+  }
+
+  #tellTouch(): void {
     if (this.inTouch === this.#toldInTouch) return
     this.#toldInTouch = !this.#toldInTouch
     this.#tell(this.#touchListeners, this.#toldInTouch)

@@ -1,7 +1,7 @@
 import { badRequest, isThenable, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.ts'
 import { type CallOptions, checkCall, checkFunction } from '../options.ts'
-import type { Mirror } from './mirror.ts'
+import type { KeyMirror, Mirror } from './mirror.ts'
 
 /** Options of `waitFor`. */
 export interface WaitForOptions extends CallOptions {
@@ -24,14 +24,12 @@ const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
  * Opens a new mirror, and waits until its keys satisfy `condition`. Reusing a mirror of the program's would not do: a
  * condition that throws would end it, and awaiting its `done` here would hide its failure from the program.
  *
- * @param checkComplete called once the condition holds; throws if the mirror does not show all that is stored
  * @returns the new mirror, closed in the state that satisfies the condition
  */
 export async function waitFor<Value>(
-  open: (options: CallOptions) => Mirror<Value>,
+  open: (options: CallOptions) => KeyMirror<Value>,
   condition: (keys: ReadonlyMap<string, Value>) => boolean,
   options?: WaitForOptions,
-  checkComplete = () => {},
 ): Promise<Mirror<Value>> {
   checkFunction('condition', condition)
   const limit = LIMITS.find((name) => Object(options)[name] !== undefined)
@@ -50,7 +48,8 @@ export async function waitFor<Value>(
       throw badRequest('condition has returned a promise: it must return true or false at once, so leave out async.')
     }
     if (!verdict) return
-    checkComplete()
+    // The mirror lacks an invalid value or shows an older one, so the condition may be false of the stored keys.
+    if (mirror.flaw !== undefined) throw mirror.flaw
     holds = true
     mirror.close()
   })

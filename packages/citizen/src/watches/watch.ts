@@ -21,14 +21,7 @@ import type { Times } from '../scaled-timeouts.ts'
 import { yieldingItems } from '../yielding.ts'
 import { type HistoryOptions, historyOf, type KeyHistory } from './history.ts'
 import { type EventMaker, LiveWatch } from './live-watch.ts'
-import {
-  type Confirmed,
-  KeyMirror,
-  type KeysEvent,
-  type Mirror,
-  type MirrorEvent,
-  type MirrorOptions,
-} from './mirror.ts'
+import { type Confirmed, type Conversion, KeyMirror, type MirrorEvent, type MirrorOptions } from './mirror.ts'
 import { type EachBefore, type PastEntry, type PastOptions, PastReading } from './past.ts'
 import type { ReadingOptions } from './reading.ts'
 import type { Piece } from './state-pages.ts'
@@ -132,12 +125,7 @@ export class OpenWatches {
     return yieldingItems(this.#options.clock, entries)
   }
 
-  /** @param convert parses an event's string values into typed values */
-  mirror<Value = string>(
-    what: Watched,
-    options: MirrorOptions = {},
-    convert?: (event: WatchEvent) => Promise<KeysEvent<Value>>,
-  ): Mirror<Value> {
+  mirror<Value = string>(what: Watched, options: MirrorOptions = {}, conversion?: Conversion<Value>): KeyMirror<Value> {
     const topic = topicFrom(what)
     const level = options?.level
     // Any other level is ignored, with a warning.
@@ -155,11 +143,12 @@ export class OpenWatches {
       { ...this.#eventsOfKeys(topic), confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
     )
     const events =
-      convert === undefined
+      conversion === undefined
         ? (plain as AsyncIterableIterator<MirrorEvent<Value>, undefined>)
         : converted(
             plain,
-            async (event): Promise<MirrorEvent<Value>> => (event.kind === 'confirmed' ? event : await convert(event)),
+            async (event): Promise<MirrorEvent<Value>> =>
+              event.kind === 'confirmed' ? event : await conversion.convert(event),
           )
     return new KeyMirror({
       events,
@@ -168,6 +157,7 @@ export class OpenWatches {
       deadlineMs,
       inTouchMs: times.inTouchMs,
       isLocal: level === 'local',
+      mayHide: conversion?.mayHide ?? false,
       notServed: () => notServed(deadlineMs, feed.lastError),
     })
   }
@@ -279,7 +269,10 @@ export const latestDecree = (inquiry: LawCalls['inquiry'], options: Parameters<t
     ({ decree }) => decree,
   )
 
-/** Maps events through `convert`. Not a generator, since that cannot be ended while it awaits the next event. */
+/**
+ * Maps events through `convert`, and ends them if it throws. Not a generator, since that cannot be ended while it awaits
+ * the next event.
+ */
 export function converted<From, To>(
   events: AsyncIterableIterator<From, undefined>,
   convert: (event: From) => Promise<To>,
@@ -287,7 +280,12 @@ export function converted<From, To>(
   return {
     async next() {
       const next = await events.next()
-      return next.done ? next : { done: false, value: await convert(next.value) }
+      try {
+        return next.done ? next : { done: false, value: await convert(next.value) }
+      } catch (error) {
+        await events.return?.()
+        throw error
+      }
     },
     async return() {
       await events.return?.()

@@ -189,6 +189,52 @@ describe('a stored value that does not fit', () => {
   )
 
   test(
+    'ends a watch without onInvalid, in its first state or at a change',
+    onIsland(async (citizen) => {
+      const orders = citizen.json('orders/')
+      const events = orders.watch()
+      await events.next()
+      await citizen.putAll(Object.entries({ 'orders/a': '{"id":1541815603606036481}' }))
+      await citizen.put('orders/b', '{"id":2}')
+      await expect(events.next()).rejects.toMatchObject(invalid('orders/a', 'id'))
+      expect(await events.next()).toMatchObject({ done: true })
+      await expect(orders.watch().next()).rejects.toMatchObject(invalid('orders/a', 'id'))
+    }),
+  )
+
+  test.each([
+    ['corrected', '{"on":false}'],
+    ['put back', '{"on":true}'],
+    ['deleted', null],
+  ])('takes a mirror out of touch until it is %s, unless there is onInvalid', (_, value) =>
+    onIsland(async (citizen, island) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      await citizen.put('flags/a', '{"on":true}')
+      const open = (onInvalid?: () => void) => citizen.json('flags/', Flag, { onInvalid }).mirror()
+      const mirrors = [open(), open(() => {})]
+      await Promise.all(mirrors.map(({ ready }) => ready))
+      const touches: boolean[] = []
+      mirrors[0].onTouch((inTouch) => touches.push(inTouch))
+      const states = () => mirrors.map((each) => [each.get('a')?.on, each.inTouch, ...each.invalid])
+      await citizen.put('flags/a', '{"on":"soon"}')
+      await sleep(island, 100)
+      expect(touches).toEqual([false])
+      mirrors.push(open())
+      await sleep(island, 12_000)
+      expect(states()).toEqual([
+        [true, false, 'a'],
+        [true, true, 'a'],
+        [undefined, false, 'a'],
+      ])
+      await citizen.update('flags/a', () => value)
+      await sleep(island, 100)
+      expect(states()).toEqual(Array(3).fill([JSON.parse(value ?? '{}').on, true]))
+      expect(touches).toEqual([false, true])
+      warnings.mockRestore()
+    })(),
+  )
+
+  test(
     'fails a waitFor whose condition holds without it, unless there is onInvalid',
     onIsland(async (citizen) => {
       const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})

@@ -215,18 +215,58 @@ test('keepTtl keeps what the earlier write of a transaction has left', async () 
   expect(all.map(({ ttlMs }) => ttlMs !== undefined)).toEqual([true, false, false, true])
 })
 
-test('an integer that the function never saw is not rounded', async () => {
-  const keys = citizen.json('', z.object({ n }))
-  const update = async (id: string) => {
-    await settled(island, citizen.put('k', `{"n":1,"id":${id}}`))
-    const end = await settled(
-      island,
-      keys.update('k', () => ({ n: 2 })),
-    ).catch((error) => error)
-    return [end.path, (await settled(island, citizen.get('k'))).value]
+describe('stored numbers stay digit for digit', () => {
+  /** What is stored after the update, or the path at which it was refused. */
+  async function after(stored: string, change: (old: never) => unknown, schema?: StandardSchema) {
+    await settled(island, citizen.put('k', stored))
+    const updating = citizen.json('', schema).update('k', change as never)
+    const end = await settled(island, updating).catch((error) => error)
+    const { value } = await settled(island, citizen.get('k'))
+    if (!(end instanceof Error)) return value
+    expect(value).toBe(stored)
+    return (end as InvalidValue).path
   }
-  for (const id of ['9007199254740993', '-1152921504606846976'])
-    expect(await update(id)).toEqual([['id'], `{"n":1,"id":${id}}`])
-  for (const id of ['9007199254740992', '["9007199254740993",9007199254740992]', '0.30000000000000004'])
-    expect(await update(id)).toEqual([undefined, `{"n":2,"id":${id}}`])
+  const counted = (old: { n: number }) => ({ ...old, n: old.n + 1 })
+  /** JavaScript reads both as 0.5. */
+  const [A, B] = ['0.500000000000000000001', '0.500000000000000000002']
+
+  test.each(['12.345678901234567891', '1541815603606036481.0', '1.541815603606036481E+18', '1.50', '-0.0', '1e-999'])(
+    'beside a changed field, with any schema: %s',
+    async (x) => {
+      for (const schema of [undefined, z.object({ n }), z.object({ n, x: n.transform((x) => 2 * x) })])
+        expect(await after(`{"n":1,"x":${x}}`, counted, schema)).toBe(`{"n":2,"x":${x}}`)
+    },
+  )
+
+  test.each([
+    '9007199254740993',
+    '[9007199254740993,9007199254740992]',
+    '["9007199254740993\\"",-1152921504606846976]',
+  ])('in large integers that the function never saw: %s', async (id) =>
+    expect(await after(`{"n":1,"id":${id}}`, counted, z.object({ n }))).toBe(`{"n":2,"id":${id}}`),
+  )
+
+  test.each<[string, string, (old: never) => unknown, unknown]>([
+    ['but an equal new one gets no spelling', '{"n":0,"x":1.0}', counted, '{"n":1,"x":1.0}'],
+    ['nor that of a deleted field', '{"x":1.0}', () => ({ n: 1 }), '{"n":1}'],
+    ['nor the digits of a field that stays', `{"x":${A}}`, () => ({ n: 0.5, x: 0.5 }), `{"n":0.5,"x":${A}}`],
+    ['unless they are changed', `{"n":${A}}`, counted, '{"n":1.5}'],
+    ['in two fields', `{"a":${A},"b":${B}}`, () => ({ b: 0.5, a: 0.5, n: 1 }), `{"b":${B},"a":${A},"n":1}`],
+    ['in another field', `{"a":${A}}`, ({ a }: { a: number }) => ({ done: [a] }), `{"done":[${A}]}`],
+    ['as the whole value', A, (old) => old, A],
+    [
+      'in items that are reordered',
+      `[{"id":1,"x":${A}},{"id":2,"x":${B}}]`,
+      (old: unknown[]) => old.toReversed(),
+      `[{"id":2,"x":${B}},{"id":1,"x":${A}}]`,
+    ],
+    [
+      'in an item that is changed',
+      `[{"n":1,"x":${A}},{"n":5,"x":${B}}]`,
+      ([first, second]: { n: number }[]) => [second, counted(first)],
+      `[{"n":5,"x":${B}},{"n":2,"x":${A}}]`,
+    ],
+    ['in spellings of one number', '[1.0,1.00,10e-1]', (old: number[]) => [7, ...old], '[7,1.0,1.00,10e-1]'],
+    ['or nothing is written', `{"x":[${A},${B}]}`, ({ x }: { x: number[] }) => ({ x: x.slice(1) }), ['x', 0]],
+  ])('%s', async (_, stored, change, expected) => expect(await after(stored, change)).toEqual(expected))
 })
