@@ -3,8 +3,8 @@ import { badRequest, cursorOf, nameValue, ParliamentError, quoted } from '@paxon
 import { abortedError, closedError } from '../errors.ts'
 import { get } from '../keys/get-and-delete.ts'
 import { outsideRuns } from '../keys/plain-reads.ts'
-import { cas } from '../keys/put-cas-increment.ts'
 import type { Got } from '../keys/results.ts'
+import { transact } from '../keys/transactions.ts'
 import type { OwnLock } from '../locks/held-lock.ts'
 import { wishFrom } from '../locks/lock-option-checks.ts'
 import type { Watched } from '../options.ts'
@@ -14,7 +14,7 @@ import { anyOf, atMost, whenAborted } from '../signals.ts'
 import { topicFrom } from '../watches/watch.ts'
 import { yielding } from '../yielding.ts'
 import { Consumer, progressOf } from './consumer.ts'
-import { claimInCitizen, claimInParliament } from './consumer-name.ts'
+import { checkRecord, claimInCitizen, claimInParliament, recordOf } from './consumer-name.ts'
 import { hearCorrections, storeDuty, untilNoGap } from './gap.ts'
 import { type Handle, isWithin, Job, type OnGap, type Order } from './job.ts'
 import { type LeadOptions, lead } from './lead.ts'
@@ -132,7 +132,7 @@ function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, op
     throw badRequest(`maxBatch is ${nameValue(maxBatch)}, and must be a whole number from 1 on.`)
   if (!(typeof retryMs === 'number' && retryMs >= 0))
     throw badRequest(`retryMs is ${nameValue(retryMs)}, and must be a number of ms from 0 on, or Infinity.`)
-  if (isWithin(topic, name))
+  if (isWithin(topic, name) || isWithin(topic, recordOf(name) ?? name))
     throw badRequest(`The consumer ${quoted(name)} would consume its own cursor: give it a name outside of those keys.`)
   const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(deadlineMs))
   const batchMs = Math.min(BATCH_TIME.ms, BATCH_TIME.part * mostMs)
@@ -163,12 +163,15 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
     const stopListening = parts.search.lastSeen.onForgotten(() => storeDuty(parts, job, order, 'switch'))
     whenAborted(signal, stopListening)
     await Promise.race([checked.promise, claim])
+    await retrying(parts, lasting, (limits) => checkRecord(parts, order, limits))
     const term = (lock: OwnLock) => {
       if (job.lock === null) hearCorrections(parts, job, order, signal).catch(() => {})
       job.lock = lock
-      return retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
-        new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
-      )
+      return retrying(parts, { ...lasting, signal: lock.signal }, async (limits) => {
+        // The keys may have been changed while this instance was cut off.
+        await checkRecord(parts, order, limits)
+        await new Consumer(job, { parts, order, lock, limits, failures: 0 }).run()
+      })
     }
     const tell = () => signal.aborted || onReady()
     // Become ready even if the gap check fails for good; the consumer reports its own errors.
@@ -187,9 +190,13 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
 
 /**
  * Stores an initial cursor at the decree of `read`, unless a cursor exists. `read` was linearizable, so the consumer
- * misses no write that began after it.
+ * misses no write that began after it. The record of an earlier cursor's keys goes in the same decree.
  */
 async function storeStart({ calls, search }: Parts, name: string, read: Got, limits: AttemptLimits): Promise<void> {
-  const start = { ifAbsent: true, to: cursorOf(search.lastSeen.parliament, read.decree) } as const
-  progressOf(name, read.value ?? (await cas(calls, name, start, limits)).value ?? '')
+  if (read.value !== null) return void progressOf(name, read.value)
+  const record = recordOf(name)
+  const start = { put: name, value: cursorOf(search.lastSeen.parliament, read.decree) }
+  const then = record === null ? [start] : [start, { delete: record }]
+  const stored = await transact(calls, { if: [{ key: name, is: null }], then, else: [{ get: name }] }, limits)
+  if (!stored.ok) progressOf(name, stored.results[0].value ?? '')
 }

@@ -1,5 +1,8 @@
-import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import { KEY_BYTES_MAX } from '@paxon/law'
+import { badRequest, commandLine, cursorOf, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { lockLostError } from '../errors.ts'
+import { get } from '../keys/get-and-delete.ts'
+import { cas } from '../keys/put-cas-increment.ts'
 import { wishFrom } from '../locks/lock-option-checks.ts'
 import { lockStatus } from '../locks/lock-status.ts'
 import type { Watched } from '../options.ts'
@@ -8,10 +11,12 @@ import { anyOf, whenAborted } from '../signals.ts'
 import type { Order } from './job.ts'
 import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.ts'
 
-// Detects two running consumers that have the same name but consume different keys. They would share one cursor, and
-// skip each other's changes. Storing the keys in the cursor would also catch stopped consumers, but released clients
-// depend on the cursor's format.
+// Keeps two consumers of different keys from using one name. They would share one cursor, and skip each other's changes.
+// A record beside the cursor says which keys it belongs to. A shared lock says which keys the running instances consume,
+// so that the record cannot be replaced under them.
 
+/** The cursor cannot hold the keys itself, since released clients refuse any other text there. */
+const RECORD_SUFFIX = '#consumed-keys'
 /** Each running consumer holds the shared lock `NAME#consumers`. The lock's value says which keys it consumes. */
 const SUFFIX = '#consumers'
 /** This many characters of a prefix always fit in a lock's value. */
@@ -20,10 +25,43 @@ const SHOWN_MAX = 150
 /** Each citizen's running `consume` calls, with their signals. */
 const running = new WeakMap<Parts, Map<Order, AbortSignal>>()
 
+/** Whether `key` records which keys a consumer consumes. */
+export const isKeysRecord = (key: string): boolean => key.endsWith(RECORD_SUFFIX)
+
+/** Returns the key of a consumer's record, or null if the name leaves no room for one. */
+export const recordOf = (name: string): string | null =>
+  utf8(name + RECORD_SUFFIX).length > KEY_BYTES_MAX ? null : name + RECORD_SUFFIX
+
 /**
- * Checks that no other consumer of this citizen uses the same name for different keys, and records this one. This check
- * works at any feature level.
- * @returns a function that removes the record
+ * Checks that the consumer's cursor belongs to its keys, and writes the record if there is none.
+ * @throws ParliamentError BAD_REQUEST
+ */
+export async function checkRecord(
+  { calls, search }: Parts,
+  { name, topic }: Order,
+  limits: AttemptLimits,
+): Promise<void> {
+  const [record, own] = [recordOf(name), textOf(topic)]
+  if (record === null) return
+  // A full store must not stop a consumer, which may be what empties it. Its next term writes the record.
+  const write = () =>
+    cas(calls, record, { ifAbsent: true, to: own }, limits).catch((error: ParliamentError) =>
+      error.code === 'REFUSED_BY_LAW' ? { value: own } : Promise.reject(error),
+    )
+  const recorded = (await get(calls, record, limits)).value ?? (await write()).value
+  if (recorded === own) return
+  const [forget, rebuild] = [
+    commandLine('delete', [record]),
+    commandLine('put', [name, cursorOf(search.lastSeen.parliament, null)]),
+  ]
+  throw badRequest(
+    `The cursor ${quoted(name)} belongs to other keys (${quoted(recorded ?? '')}), whose changes this consumer would skip: give it another name. To change the keys of a consumer, stop all its instances, and run this with your URL or charter: ${forget}\nThe new keys are then handled from its cursor on. To have onGap rebuild the results from all of them, also run: ${rebuild}`,
+  )
+}
+
+/**
+ * Checks that no other consumer of this citizen uses the same name for different keys, and notes this one.
+ * @returns a function that removes the note
  * @throws ParliamentError BAD_REQUEST
  */
 export function claimInCitizen(parts: Parts, order: Order, signal: AbortSignal): () => void {
@@ -86,8 +124,8 @@ export async function claimInParliament(
   const onError = (error: ParliamentError) => void (isChecked || listener(error))
   const theirs = await retrying(parts, { ...options, onError }, hold).catch((error) => {
     if (!(error instanceof ParliamentError)) throw error
-    // Go on without the check if the shared lock is unavailable: the feature level may be below 4, or the lock's name
-    // too long. Other errors can be ignored here, since the consumer itself will fail with them too.
+    // Go on without the check if the shared lock is unavailable: its name may be too long. Other errors can be
+    // ignored here, since the consumer itself will fail with them too.
     checked()
   })
   await locks.whenLeft(lock, options.deadlineMs)
@@ -105,5 +143,5 @@ function textOf({ key, prefix }: Watched): string {
 
 const takenError = (name: string, theirs: string): ParliamentError =>
   badRequest(
-    `The consumer ${quoted(name)} already runs for other keys (${quoted(theirs)}), and each would skip the changes of the other: give this one another name. To change the keys of a consumer, let its old instances catch up and stop them all first; the new keys are then handled from its cursor on. An instance that was killed counts until its ttlMs is over.`,
+    `The consumer ${quoted(name)} already runs for other keys (${quoted(theirs)}), and each would skip the changes of the other: give this one another name. To change the keys of a consumer, let its old instances catch up and stop them all first. An instance that was killed counts until its ttlMs is over.`,
   )

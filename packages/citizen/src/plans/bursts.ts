@@ -1,6 +1,7 @@
 import { ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.ts'
 import type { Span } from '../keys/own-writes.ts'
+import { isKeysRecord } from '../lasting/consumer-name.ts'
 import type { Watched } from '../options.ts'
 import type { HistoryChange } from '../watches/history.ts'
 import { type PlanOptions, progressKind } from './plan.ts'
@@ -52,7 +53,8 @@ export async function burstBeside(
   async function* decreesAfter(after: number) {
     let decree = after
     for await (const change of citizen.history(what, { after, signal })) {
-      if (change.decree === decree || ['ttl', 'leaseEnd'].includes(change.operation)) continue
+      if (change.decree === decree || isKeysRecord(change.key) || ['ttl', 'leaseEnd'].includes(change.operation))
+        continue
       decree = change.decree
       if (progressKind(change.key, change.value) === null) yield change
     }

@@ -491,6 +491,7 @@ test('a name that this citizen uses for other keys is refused until that call is
   const refunds = async () => await ada.consume('c', { prefix: 'refunds/' }, count).ready
   await expect(soon(ada.consume('c', { prefix: 'refunds/' }, count))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   stop.abort()
+  await soon(ada.delete('c#consumed-keys'))
   await expect(soon(refunds())).resolves.toBeUndefined()
 })
 

@@ -1,4 +1,5 @@
 import type { ParliamentError, Tx } from '@paxon/citizen'
+import { type ConsumeOptions, type Plan, planSync, planUndo } from '@paxon/citizen'
 import type { Clock } from '@paxon/messenger'
 import { citizenOf } from '../../../../testing/citizen/citizen.ts'
 import { add, count, type Handle, inOneDecree, orders, setUp } from '../../../../testing/citizen/consumers.ts'
@@ -370,7 +371,102 @@ describe('one name for other keys', () => {
     await soon(held.release())
     expect((await soon(bob.lockStatus('c'))).holders).toMatchObject([{ value: 'ada' }])
     await soon(Promise.resolve(first.end?.()))
-    await soon(Promise.resolve(bob.consume('c', other, count).ready))
+    await expect(soon(bob.consume('c', other, count))).rejects.toThrow('belongs to other keys')
+  })
+
+  /** A consumer of `o/` has run and ended, and the next one for other keys is refused with some lines to run. */
+  async function afterRefusal() {
+    const world = await setUp()
+    const { bob, soon, consume, read } = world
+    const first = consume(count)
+    await soon(Promise.resolve(first.ready))
+    await soon(Promise.resolve(first.end?.()))
+    await soon(
+      bob.putAll([
+        ['o/1', ''],
+        ['o2/1', ''],
+      ]),
+    )
+    const wider = (options?: ConsumeOptions) => bob.consume('c', { prefix: 'o' }, count, options)
+    const cursor = await read('c')
+    const refused = wider()
+    const { message } = await soon(refused.catch((error) => error))
+    await expect(refused.ready).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+    expect(await read('c')).toBe(cursor)
+    const [forget, rebuild] = [
+      /parliament delete '?([^'\n]+)/.exec(message),
+      /parliament put (\S+) (\S+)/.exec(message),
+    ]
+    return { ...world, wider, forget: () => bob.delete(forget[1]), rebuild: () => bob.put(rebuild[1], rebuild[2]) }
+  }
+
+  test('is refused after the last instance has stopped, whose successor misses nothing', async () => {
+    const { consume, comesTo } = await afterRefusal()
+    void consume(count)
+    await comesTo('count', '1')
+  })
+
+  test('goes on from the cursor once the record is deleted as advised, and then refuses the old keys', async () => {
+    const { soon, forget, wider, consume, comesTo } = await afterRefusal()
+    await soon(forget())
+    const widened = wider()
+    await comesTo('count', '2')
+    await soon(Promise.resolve(widened.end?.()))
+    await expect(soon(consume(count))).rejects.toThrow('"prefix o"')
+  })
+
+  test('rebuilds its results after both lines of the advice', async () => {
+    const { bob, soon, forget, rebuild, wider, comesTo } = await afterRefusal()
+    await soon(Promise.all([forget(), rebuild()]))
+    void wider({ onGap: ({ entries }) => bob.put('rebuilt', String(entries.map(({ key }) => key))) })
+    await comesTo('rebuilt', 'o/1,o2/1')
+  })
+
+  test('starts anew once the cursor is deleted', async () => {
+    const { bob, soon, wider, comesTo, read } = await afterRefusal()
+    await soon(bob.delete('c'))
+    await soon(Promise.resolve(wider().ready))
+    expect(await read('c#consumed-keys')).toBe('prefix o')
+    await soon(bob.put('o2/2', ''))
+    await comesTo('count', '1')
+  })
+
+  test('is refused at the next term of an instance that was cut off while the keys were changed', async () => {
+    const { island, bob, soon, consume, cut, mend } = await setUp()
+    const first = consume(count, { ttlMs: 1_000, onError() {} })
+    await soon(Promise.resolve(first.ready))
+    cut('ada')
+    await island.pass(2_000)
+    await soon(bob.put('c#consumed-keys', 'prefix refunds/'))
+    mend('ada')
+    await expect(soon(first)).rejects.toThrow('belongs to other keys')
+  })
+
+  test('is not recorded in a full prefix, whose consumer works all the same', async () => {
+    const { bob, soon, consume, storeCursor, comesTo, read } = await setUp()
+    await storeCursor()
+    await soon(bob.limitPrefix('c#consumed', 1))
+    await soon(Promise.resolve(consume(count).ready))
+    await soon(bob.put('o/1', ''))
+    await comesTo('count', '1')
+    expect(await read('c#consumed-keys')).toBeNull()
+  })
+
+  test('has a record that a sync and an undo neither change nor show', async () => {
+    const { bob, soon, consume } = await setUp()
+    const first = consume(count)
+    await soon(Promise.resolve(first.ready))
+    await soon(Promise.resolve(first.end?.()))
+    const { version } = await soon(bob.get('c#consumed-keys'))
+    const plans: Plan[] = [
+      await soon(planSync(bob, 'c', new Map())),
+      await soon(planSync(bob, 'c', new Map([['c#consumed-keys', 'prefix other/']]))),
+      await soon(planUndo(bob, { prefix: 'c' }, { from: 1, to: version })),
+    ]
+    const { decree } = await soon(bob.delete('c#consumed-keys'))
+    plans.push(await soon(planUndo(bob, { prefix: 'c' }, { from: version, to: decree })))
+    expect(JSON.stringify(plans)).not.toContain('consumed-keys')
+    expect(plans.flatMap(({ changes }) => changes)).toEqual([])
   })
 
   test('ends the instance that comes back from an outage to find it taken', async () => {
@@ -379,6 +475,7 @@ describe('one name for other keys', () => {
     await soon(Promise.resolve(first.ready))
     cut('ada')
     await island.pass(2_000)
+    await soon(bob.delete('c#consumed-keys'))
     await soon(Promise.resolve(bob.consume('c', { prefix: 'refunds/' }, count).ready))
     mend('ada')
     await expect(soon(first)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
