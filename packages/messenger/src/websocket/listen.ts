@@ -69,7 +69,7 @@ export function listenForWebSockets(
     maxConnections += door.maxConnections
   }
 
-  /** The requests that offer an upgrade. Node 26.1 keeps only 1,000 headers, so `Upgrade` may be missing from them. */
+  /** The requests that offer an upgrade. Node may keep only 1,000 headers, so `Upgrade` may be missing from them. */
   const upgradeOffers = new WeakSet<IncomingMessage>()
   const server = createServer({
     // Java's client and `curl --http2` offer an upgrade to HTTP/2 with each request.
