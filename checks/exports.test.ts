@@ -16,7 +16,7 @@ const OFFERED = `
   HeldLocks WriteOptions UpdateOptions ConsumeOptions Consuming LeadOptions LastingOptions Registration
   RanOnce RunOnceOptions
   Incremented IncrementOptions KeyTtl ExpireOptions WaitForOptions
-  AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
+  AtomicallyOptions InvalidValue JsonChange JsonKeys JsonMirror JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   ErrorReason
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest

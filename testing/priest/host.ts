@@ -152,7 +152,7 @@ export class Host {
         disk: this.disk,
         chance,
         randomHex: (bytes) => hex(chance, bytes),
-        endOfIteration: counted('iterations'),
+        endOfTurn: counted('iterations'),
         endOfCall: counted('calls'),
         residentBytes: () => 1,
         heapLimitBytes: this.heapLimitBytes,

@@ -177,7 +177,7 @@ export class Door implements HttpDoor {
     const body = await request.body(bodyBytesMax(route))
     const { record } = request.caller
     countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
-    await this.endOfIteration()
+    await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
     const share = LASTING_SHARES[route.path]
     if (share !== undefined) this.admitLasting(request, share)
@@ -224,9 +224,9 @@ export class Door implements HttpDoor {
    * Waits for the end of the event loop iteration, so that requests arriving together share a frame, a batch and an
    * fsync.
    */
-  private endOfIteration(): Promise<void> {
+  private endOfTurn(): Promise<void> {
     this.iteration ??= new Promise((resolve) =>
-      this.host.endOfIteration(() => {
+      this.host.endOfTurn(() => {
         this.iteration = null
         resolve()
       }),

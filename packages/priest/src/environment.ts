@@ -21,7 +21,7 @@ export interface Environment {
   /** This many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   /** Calls back after the I/O that is ready in this event loop iteration has been handled, like `setImmediate`. */
-  readonly endOfIteration: (call: () => void) => void
+  readonly endOfTurn: (call: () => void) => void
   /** Calls back right after the current I/O or timer callback, before any other, like `queueMicrotask`. */
   readonly endOfCall: (call: () => void) => void
   /** Returns the resident memory of the process; never throws. */
@@ -85,7 +85,7 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   disk: new NodeDisk(),
   chance: Math.random,
   randomHex: (bytes) => randomBytes(bytes).toString('hex'),
-  endOfIteration: (call) => setImmediate(call),
+  endOfTurn: (call) => setImmediate(call),
   endOfCall: (call) => queueMicrotask(call),
   residentBytes: residentBytesReader(),
   ...memoryLimits(),

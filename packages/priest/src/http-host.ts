@@ -13,7 +13,7 @@ import type { Here } from './requests/in-process.ts'
 export interface HttpHost {
   readonly name: string
   readonly clock: Clock
-  readonly endOfIteration: (call: () => void) => void
+  readonly endOfTurn: (call: () => void) => void
   /** The longest round trip to expect, ms. */
   readonly roundTripMs: number
   /** The most HTTP connections that the process can hold. */

@@ -80,7 +80,7 @@ export interface LoopOptions {
   }
   readonly clock: Clock
   readonly chance: () => number
-  readonly endOfIteration: (call: () => void) => void
+  readonly endOfTurn: (call: () => void) => void
   readonly listener: LoopListener
   /** Sees the effects of each step before they are carried out, with the event and the time of the step. */
   readonly onEffects?: (effects: Effects, event: Event, now: number) => void
@@ -192,7 +192,7 @@ export class PriestLoop {
   schedule(): void {
     if (this.isScheduled || this.isStopped) return
     this.isScheduled = true
-    this.options.endOfIteration(() => this.stopOnError(() => this.iteration()))
+    this.options.endOfTurn(() => this.stopOnError(() => this.iteration()))
   }
 
   /** Writes records that do not come from the core. @returns the position of the last one */

@@ -37,7 +37,7 @@ export function openLedgerOf(
   environment: Environment,
   isWanted: () => boolean,
 ): Promise<Ledger | null> {
-  const { disk, randomHex, clock, endOfIteration } = environment
+  const { disk, randomHex, clock, endOfTurn } = environment
   const { dir, pageBytes, latestLevel, log } = options
   const openOptions: OpenOptions = {
     disk,
@@ -45,7 +45,7 @@ export function openLedgerOf(
     name,
     drawBirth: () => birthOf(randomHex(8)),
     now: () => clock.now(),
-    later: endOfIteration,
+    later: endOfTurn,
     isWanted,
     keepsAll: options.history === 'all',
     ...(pageBytes === undefined ? {} : { pageBytes }),

@@ -131,7 +131,7 @@ export class Bench {
       law: Object.assign(new LawExecutor(new KeyValueLaw()), { roll: null }),
       clock,
       chance: () => 0.5,
-      endOfIteration: (call) => this.iterations.push(call),
+      endOfTurn: (call) => this.iterations.push(call),
       listener,
       messagebook: this.messagebook,
       onBroken: (error) => this.broken.push(error),

@@ -86,7 +86,7 @@ describe('a simulated process', () => {
     const { scheduler, log, note, run } = world()
     const process = new SimulatedProcess(scheduler, 1, 0)
     process.clock.after(2, note('timer'))
-    process.endOfIteration(note('iteration'))
+    process.endOfTurn(note('iteration'))
     process.pause()
     process.run(note('frame'))
     process.kill()

@@ -14,14 +14,14 @@ const LARGE_FRAME_BYTES = 32 * 1024
 
 /**
  * Creates an in-memory network that leads to the priest's endpoint for citizens.
- * @param endOfIteration calls back soon, like `setImmediate`
+ * @param endOfTurn calls back soon, like `setImmediate`
  */
 export function reachableHere(
   clock: Clock,
-  endOfIteration: (call: () => void) => void,
+  endOfTurn: (call: () => void) => void,
   citizen: Door,
 ): Here & { close(): void } {
-  const hasTime = timeOfIteration(clock, endOfIteration)
+  const hasTime = timeOfIteration(clock, endOfTurn)
   const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
@@ -29,10 +29,10 @@ export function reachableHere(
     // iteration has used up its time budget, large frames wait for the next one. Meanwhile they count as unread, as on
     // a slow network.
     const run = () => {
-      if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfIteration(run)
+      if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
       else if (!isCancelled) call()
     }
-    endOfIteration(run)
+    endOfTurn(run)
     return () => {
       isCancelled = true
     }
@@ -46,12 +46,12 @@ export function reachableHere(
 /**
  * Returns a function that reports whether at most `SENDING_MS_MAX` has elapsed since its first call in this iteration.
  */
-function timeOfIteration(clock: Clock, endOfIteration: (call: () => void) => void): () => boolean {
+function timeOfIteration(clock: Clock, endOfTurn: (call: () => void) => void): () => boolean {
   let since: number | null = null
   return () => {
     if (since === null) {
       since = clock.now()
-      endOfIteration(() => {
+      endOfTurn(() => {
         since = null
       })
     }

@@ -78,7 +78,7 @@ export class TestPriest {
         disk: this.disk,
         chance: Math.random,
         randomHex: nodeRandomHex,
-        endOfIteration: process.endOfIteration,
+        endOfTurn: process.endOfTurn,
         endOfCall: (call) => realTime().queueMicrotask(() => process.run(call)),
         residentBytes: () => globalThis.process.memoryUsage.rss(),
         pid: globalThis.process.pid,

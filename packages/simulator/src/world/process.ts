@@ -97,7 +97,7 @@ export class SimulatedProcess {
     for (const reschedule of this.timers) reschedule()
   }
 
-  readonly endOfIteration = (call: () => void): void => {
+  readonly endOfTurn = (call: () => void): void => {
     this.scheduler.after(this.iterationMs, () => this.run(call))
   }
 
