@@ -32,6 +32,9 @@ mkdirSync(cache, { recursive: true })
 const folder = mkdtempSync(join(cache, 'paxon-types-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
+/** Errors in test doubles and subclasses that this version accepts. The changelog has the step for each. */
+const INTENDED = [/Property 'invalid' is missing in type 'Mirror</]
+
 function releasedTypes(): string {
   const to = mkdtempSync(join(folder, 'released-'))
   cpSync(join(folderOf(LAST.release), 'dist/types'), to, { recursive: true })
@@ -76,7 +79,9 @@ test('uses, wrappers, subclasses and test doubles of each public method still co
   writeFileSync(join(folder, 'present.ts'), "export * from '../../../dist/types/parliament/library.js'")
   writeFileSync(join(folder, 'inferred.ts'), INFERRED)
   const programs = writePrograms(releasedTypes(), present)
-  expect(errorsIn([...programs, 'inferred.ts'])).toEqual([])
+  const errors = errorsIn([...programs, 'inferred.ts'])
+  expect(errors.filter((error) => !INTENDED.some((intended) => intended.test(error)))).toEqual([])
+  expect(INTENDED.filter((intended) => !errors.some((error) => intended.test(error)))).toEqual([])
 })
 
 test('the check finds changes that break programs, and a method that it does not cover', () => {
@@ -84,7 +89,7 @@ test('the check finds changes that break programs, and a method that it does not
   plant(changed, 'citizen/citizen.d.ts', /(consume\(.*Consuming);/, '$1 & { done: Promise<void> };')
   plant(changed, 'citizen/citizen.d.ts', 'preside(name: string', "preside(name: 'alpha'")
   plant(changed, 'citizen/keys/put-cas-increment.d.ts', 'readonly by?: number', 'readonly by?: 1')
-  plant(changed, 'citizen/locks/lease-renewer.d.ts', 'end(options?: CallOptions): Promise<boolean>;', '')
+  plant(changed, 'citizen/keys/lease.d.ts', 'end(options?: CallOptions): Promise<boolean>;', '')
   plant(released, 'citizen/locks/held-lock.d.ts', /$/, 'export interface HeldLock { merged(): void }')
   const errors = errorsIn(writePrograms(released, changed))
   for (const line of [

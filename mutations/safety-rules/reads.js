@@ -74,6 +74,11 @@ export const READS = [
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'is refused with'],
   },
   {
+    name: 'rounded-decimal',
+    edit: ['packages/citizen/src/json/stored-digits.ts', 'if (respelt.size === 0) return json', 'return json'],
+    test: ['packages/citizen/test/json/typed-update.heavy.test.ts', 'digit for digit'],
+  },
+  {
     name: 'list-skips-invalid',
     edit: ['packages/citizen/src/json/typed-entries.ts', 'if (this.#onInvalid === undefined) throw error', ''],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a list and a page'],
@@ -82,11 +87,6 @@ export const READS = [
     name: 'mirror-hides-invalid',
     edit: ['packages/citizen/src/watches/mirror.ts', ' || this.flaw !== undefined) return false', ') return false'],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'takes a mirror out of touch'],
-  },
-  {
-    name: 'rounded-decimal',
-    edit: ['packages/citizen/src/json/stored-digits.ts', 'if (respelt.size === 0) return json', 'return json'],
-    test: ['packages/citizen/test/json/typed-update.heavy.test.ts', 'digit for digit'],
   },
   {
     name: 'wait-skips-invalid',

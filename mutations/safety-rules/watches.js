@@ -80,6 +80,11 @@ export const WATCHES = [
     ],
     test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
   },
+  {
+    name: 'cursor-of-other-keys',
+    edit: ['packages/citizen/src/lasting/consumer-name.ts', 'if (recorded === own) return', 'return'],
+    test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is refused after the last instance'],
+  },
   pastFault('changes-after-rebuild'),
   {
     name: 'forgotten-correction',

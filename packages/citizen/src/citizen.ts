@@ -434,7 +434,7 @@ export class Citizen implements Record<StepName, unknown> {
    * `end`, `signal` aborts or the citizen closes. A new consumer starts after the current state; `ready` resolves once
    * that starting point is stored.
    * @param name names the consumer's lock and the key that stores its cursor. This key, and all that `handle` writes,
-   * must lie outside of `what`. Using the same name for other keys is refused while this consumer runs.
+   * must lie outside of `what`. The key `NAME#consumed-keys` records `what`, and other keys are refused.
    * @param handle receives the pending changes, oldest first. It reads and writes as in {@link atomically}, and its
    * writes commit together with the cursor. It runs again after a lost lock, an abort, an error or a conflict.
    * @throws ParliamentError `STATE_GONE` if changes were lost and there is no `onGap`; `BAD_REQUEST` or `TOO_LARGE` if
