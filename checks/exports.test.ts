@@ -18,7 +18,7 @@ const OFFERED = `
   Incremented IncrementOptions KeyTtl ExpireOptions WaitForOptions
   AtomicallyOptions InvalidValue JsonChange JsonKeys JsonMirror JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
-  ErrorReason
+  ErrorReason RangeCondition
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest
   IslandRecord KeyChange KeyEntry KeyRange KeyValueLaw Law Leader Lease LeaseOptions Level ListOptions LockEvent
   LockOptions LockStatus Log MemoryHub MemoryHubOptions MemoryLimited MemoryNetwork Messenger MessengerOptions Mirror

@@ -78,7 +78,7 @@ export const ANSWERS = [
   },
   {
     name: 'overtaking-in-turn',
-    edit: ['packages/priest/src/requests/key-turns.ts', 'footprint.meets(access)', 'false'],
+    edit: ['packages/priest/src/requests/key-turns.ts', 'footprint.meets(write)', 'false'],
     test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'writes that share a key keep their order'],
   },
   {
@@ -88,8 +88,28 @@ export const ANSWERS = [
   },
   {
     name: 'release-before-parked-write',
-    edit: ['packages/priest/src/requests/key-turns.ts', 'mayBeRelease(asked.body) || ', ''],
-    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a release neither waits nor overtakes'],
+    edit: ['packages/priest/src/requests/key-turns.ts', 'isRelease || ', ''],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a release follows its session'],
+  },
+  {
+    name: 'lock-before-parked-release',
+    edit: ['packages/priest/src/requests/footprint.ts', 'this.locks.has(lock)', 'false'],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a request for a lock does not overtake'],
+  },
+  {
+    name: 'any-turn',
+    edit: ['packages/priest/src/requests/key-turns.ts', 'awaited.get(write)?.some(', 'awaited.get(write)?.every('],
+    test: ['packages/priest/test/requests/key-turns.heavy.test.ts', 'a write that waits for two turns'],
+  },
+  {
+    name: 'uncounted-range',
+    edit: ['packages/law/src/key-value/key-value-law.ts', 'count === range.count && ', ''],
+    test: ['packages/law/test/key-value/range-condition.test.ts', 'a new key in place of a deleted one'],
+  },
+  {
+    name: 'unversioned-range',
+    edit: ['packages/law/src/key-value/key-value-law.ts', ' && newest === range.newest', ''],
+    test: ['packages/law/test/key-value/range-condition.test.ts', 'a new key in place of a deleted one'],
   },
   {
     name: 'unchecked-plain-get',

@@ -163,10 +163,11 @@ const OF_KEYS: readonly Route[] = [
   post(
     'transact',
     {
-      summary: 'Carries out "then" if all conditions in "if" hold, and otherwise "else", in one decree.',
+      summary: 'Carries out "then" if all conditions in "if" and "ifRanges" hold, and otherwise "else", in one decree.',
       writes: true,
       takes: z.strictObject({
         if: z.array(s.condition).optional(),
+        ifRanges: z.array(s.rangeCondition).optional(),
         then: z.array(s.step),
         else: z.array(s.step).optional(),
         ...ofCall,

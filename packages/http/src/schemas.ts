@@ -71,6 +71,16 @@ export const condition = z
   ])
   .register(NAMES, { id: 'Condition' })
 
+export const rangeCondition = z
+  .strictObject({
+    prefix: z.string().optional(),
+    from: z.string().optional(),
+    to: z.string().optional(),
+    count: count.describe('The number of keys in the range. All ranges together may have 10,000.'),
+    newest: whole(0).describe('The highest version of a key in the range; 0 if it is empty.'),
+  })
+  .register(NAMES, { id: 'RangeCondition' })
+
 const anyStep = <Schemas extends Record<StepName, z.ZodType>>(schemas: Schemas) =>
   z.union(Object.values(schemas) as Schemas[StepName][])
 

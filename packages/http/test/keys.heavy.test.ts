@@ -221,6 +221,18 @@ test('keys get a time to live or a lease, and counters count', async () => {
   expect(JSON.stringify(noCounter)).toContain('"reason":"not-a-counter"')
 })
 
+test('a transaction checks that a listed range is unchanged', async () => {
+  const { version } = await island.call('put', { key: 'seats/1', value: 'ada' })
+  const book = (put: string) =>
+    island.call('transact', { ifRanges: [{ prefix: 'seats/', count: 1, newest: version }], then: [{ put, value: '' }] })
+  expect([(await book('seats/2')).ok, (await book('seats/3')).ok]).toEqual([true, false])
+  for (const range of [
+    { prefx: 'a', count: 0, newest: 0 },
+    { count: 10_001, newest: 1 },
+  ])
+    expect(await island.post('transact', { ifRanges: [range], then: [] })).toMatchObject(refused(400, 'BAD_REQUEST'))
+})
+
 test('a transaction compares counters, and may have 2,048 conditions and steps', async () => {
   const take = { if: [{ key: 'quota', below: 1, above: -1 }], then: [{ increment: 'quota' }] }
   expect([(await island.call('transact', take)).ok, (await island.call('transact', take)).ok]).toEqual([true, false])

@@ -12,6 +12,8 @@ export const KEY_TTL_MS_MAX = 366 * 86_400_000
 export const TRANSACTION_SIZE_MAX = 2_048
 /** The same below feature level 10. */
 export const SHORT_TRANSACTION_SIZE_MAX = 128
+/** The most keys that the range conditions of one transaction may cover together. Every priest visits each of them. */
+export const RANGE_KEYS_MAX = 10_000
 
 /** The most entries in one answer to a list. */
 export const LIST_ENTRIES_MAX = 10_000

@@ -69,6 +69,9 @@ export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 /** Maximum turns at keys that a president holds or queues, in all and for one client. Further callers get none. */
 export const TURNS_MAX = 1_024
 export const CLIENT_TURNS_MAX = 128
+/** Maximum keys and ranges of those turns together, in all and for one client. */
+export const TURN_SPANS_MAX = 32_768
+export const CLIENT_TURN_SPANS_MAX = 4_096
 /** Maximum number and bytes of the writes that wait for turns. One more ends the turns that it would wait for. */
 export const PARKED_MAX = 4_096
 export const PARKED_BYTES_MAX = 8 * 1024 * 1024

@@ -24,6 +24,8 @@ export const SIMULATED = words(`
   TransactStep.keepLease TransactStep.increment TransactStep.by TransactStep.delete TransactStep.deletePrefix
   TransactStep.get Condition.key Condition.is Condition.version Condition.held Condition.token
   CounterCondition.key CounterCondition.below CounterCondition.above
+  TransactRequest.ifRanges RangeCondition.prefix RangeCondition.from RangeCondition.to RangeCondition.count
+  RangeCondition.newest
   LeaseOptions.ttlMs LockOptions.ttlMs LockOptions.waitMs LockOptions.holdMs LockOptions.mode LockOptions.permits
   LockOptions.value WhoseLock.token WhoseLock.lease WhoseLock.all RunOnceOptions.rememberMs
   WebLockOptions.mode WebLockOptions.ifAvailable WebLockOptions.steal WebLockOptions.signal WebLockOptions.ttlMs

@@ -23,8 +23,12 @@ export const EVENT_ROOM_BYTES = 100
  * slow reader reads one key to keep that copy alive.
  */
 export const KEEP_STATE_MS = 20_000
-/** The maximum number of keys that one turn holds. */
+/** The maximum number of keys that one turn holds below feature level 11. */
 export const TURN_KEYS_MAX = 32
+/** The most keys and ranges that one turn holds from then on, and the bytes of their JSON together. */
+export const WIDE_TURN_KEYS_MAX = 2_048
+export const TURN_RANGES_MAX = 16
+export const TURN_BYTES_MAX = 256 * 1024
 /** A client's name, host and release are each truncated to this many characters. */
 export const CLIENT_WORD_CHARS_MAX = 80
 /** The maximum number of leases in a hello, or in a query for clients. */

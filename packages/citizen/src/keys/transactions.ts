@@ -2,6 +2,7 @@ import {
   attachedTransaction,
   type Condition,
   type IncrementResult,
+  type RangeCondition,
   readTransactAnswer,
   STEP_NAMES,
   STEPS,
@@ -10,7 +11,7 @@ import {
   writesOfStep,
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
-import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
+import { checkText, decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
 import { limitsOn } from '../deadline.ts'
 import { premisesOf } from '../premises.ts'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.ts'
@@ -74,6 +75,11 @@ export interface TransactRequest<Then extends readonly TransactStep[], Else exte
    * `below` and `above` compare a counter, and a missing key counts as 0.
    */
   readonly if?: readonly (Condition | { readonly key: string; readonly version: number | null })[] | undefined
+  /**
+   * Further conditions, each that a range has not changed since it was listed. The ranges may have 10,000 keys in
+   * total. They need feature level 11.
+   */
+  readonly ifRanges?: readonly RangeCondition[] | undefined
   /** Applied in order if all conditions hold. A step sees the changes of earlier steps. */
   readonly then: Then
   /** Applied if a condition does not hold. */
@@ -98,7 +104,8 @@ export type Transacted<Then extends readonly TransactStep[], Else extends readon
       readonly results: StepResults<Else>
     }
 
-const LISTS = ['if', 'then', 'else'] as const
+// Ranges have a list of their own, since a new case in `Condition` would break users' wrappers of `transact`.
+const LISTS = ['if', 'ifRanges', 'then', 'else'] as const
 /** The allowed fields of conditions and steps, by the field that identifies their kind. */
 const FIELDS = {
   if: itemFieldsOf({ key: ['is', 'version', 'below', 'above'], held: ['token'] }),
@@ -163,7 +170,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   // The law does not report which condition failed, so check whether it was the lock.
   return passing.then(async (passed) => {
     if (passed.ok) return passed
-    if (!given.if?.length) throw notHeldError(fence)
+    if (!given.if?.length && !given.ifRanges?.length) throw notHeldError(fence)
     await checkHeld(calls, fence, restOf(calls, options, begunAt))
     return passed
   })
@@ -193,11 +200,19 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
   const listOf = (list: (typeof LISTS)[number]) => {
     const items: unknown = given[list] === undefined && list !== 'then' ? [] : given[list]
     if (!Array.isArray(items)) throw badRequest(`${list} is ${nameValue(items)}: it must be a list.`)
-    return items.map((item: unknown, at) =>
-      checkedItem(`${list}[${at}]`, item, FIELDS[list === 'if' ? 'if' : 'then'], texts),
-    )
+    return items.map((item: unknown, at) => {
+      const place = `${list}[${at}]`
+      if (typeof item !== 'object' || item === null || Array.isArray(item))
+        throw badRequest(`${place} is ${nameValue(item)}: it must be an object.`)
+      if (list === 'ifRanges') return checkedRange(place, item)
+      return checkedItem(place, item, FIELDS[list === 'if' ? 'if' : 'then'], texts)
+    })
   }
-  const lists = { if: [...listOf('if'), ...fence.conditions], then: listOf('then'), else: listOf('else') }
+  const lists = {
+    if: [...listOf('if'), ...listOf('ifRanges'), ...fence.conditions],
+    then: listOf('then'),
+    else: listOf('else'),
+  }
   // Encoding checks that each item is a condition or a step.
   const transaction = lists as Required<Transaction>
   const body = encode(() => attachedTransaction(transaction), texts)
@@ -208,14 +223,28 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
   return body
 }
 
+const RANGE_FIELDS = ['prefix', 'from', 'to', 'count', 'newest']
+
+/** Rejects unknown fields, since a misspelt `prefix` would mean all keys. The law's encoder checks the values. */
+function checkedRange(place: string, range: object): object {
+  const given = Object.entries(range).filter(([, value]) => value !== undefined)
+  for (const [name, value] of given) {
+    if (!RANGE_FIELDS.includes(name))
+      throw badRequest(`${place} has "${name}", and may only have ${RANGE_FIELDS.join(', ')}.`)
+    if (name !== 'count' && name !== 'newest') checkText(`${place}.${name}`, value, true)
+  }
+  const checked = Object.fromEntries(given)
+  if (!('count' in checked && 'newest' in checked))
+    throw badRequest(`${place} needs "count", the number of its keys, and "newest", their highest version or 0.`)
+  return checked
+}
+
 /**
  * Validates a condition or step, and converts it to the law's form.
  * @param place names the item in errors: `then[0]`
  * @param texts collects the item's strings, keyed by place
  */
-function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Record<string, string>): object {
-  if (typeof item !== 'object' || item === null || Array.isArray(item))
-    throw badRequest(`${place} is ${nameValue(item)}: it must be an object.`)
+function checkedItem(place: string, item: object, fields: ItemFields, texts: Record<string, string>): object {
   const checked: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue

@@ -214,6 +214,11 @@ export class Entries {
     for (const [sortKey, entry] of this.tree.entries(sortKeyOf(from))) yield [keyOf(sortKey), entry]
   }
 
+  /** Like {@link inOrder}, from a sort key, for a caller that needs no keys. */
+  from(sortKey: string): Iterable<Entry> {
+    return this.tree.values(sortKey)
+  }
+
   /**
    * Yields all entries in key order, in batches of about `chars` characters. A large store's entries are scattered in
    * memory, and the tight loop that gathers a batch lets the CPU overlap their cache misses.

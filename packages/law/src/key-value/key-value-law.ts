@@ -25,6 +25,7 @@ import { type Tag, tagOf } from '../operations/idempotency.ts'
 import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.ts'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.ts'
 import { type Question, readQuestion } from '../operations/questions.ts'
+import type { RangeCondition } from '../operations/range-condition.ts'
 import {
   type EarlierPetitions,
   isCounterCondition,
@@ -41,6 +42,7 @@ import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from '
 import { IdempotencyRecords } from './idempotency-records.ts'
 import { readingOf, swept, UNSWEPT } from './key-clock.ts'
 import { keyOf } from './key-order.ts'
+import { spanOfRange } from './key-spans.ts'
 import { Leases, leaseBytes } from './leases.ts'
 import { type Moment, placeBytes } from './locks.ts'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.ts'
@@ -514,9 +516,22 @@ export class KeyValueLaw implements Law {
   private holds(condition: Transact['if'][number]): boolean | Reason {
     if ('after' in condition) return false
     if ('held' in condition) return this.leases.isHeld(condition.held, condition.token)
+    if ('count' in condition) return this.isUnchanged(condition)
     const entry = this.entries.get(condition.key)
     if (isCounterCondition(condition)) return isWithinBounds(condition, entry?.value)
     return 'is' in condition ? (entry?.value ?? null) === condition.is : entry?.version === condition.version
+  }
+
+  private isUnchanged(range: RangeCondition): boolean {
+    let count = 0
+    let newest = 0
+    const { start, end } = spanOfRange(range)
+    for (const { sortKey, version } of this.entries.from(start)) {
+      if (sortKey >= end) break
+      if (++count > range.count) return false
+      newest = Math.max(newest, version)
+    }
+    return count === range.count && newest === range.newest
   }
 
   private resultsOf(

@@ -18,7 +18,7 @@ import {
 } from './fields.ts'
 import { BAD_LOCK, isLock } from './lease-operations.ts'
 import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.ts'
-import { namesOf, type Row, reads } from './row.ts'
+import { namesOf, type Row, reads, readsRange } from './row.ts'
 
 /** The table of the key-value law's questions (queries), and their encoders for clients. */
 
@@ -131,10 +131,7 @@ const QUESTIONS: { readonly [Name in keyof Questions]: QuestionRow<Questions[Nam
   list: {
     level: LEASES_LEVEL,
     read: ({ list }, level) => listOf(fieldsOf<ListRange>(list) ?? { limit: 0 }, level),
-    accesses: ({ list: { prefix = '', from, to } }) =>
-      from === undefined || to === undefined
-        ? reads('the keys with the prefix', prefix)
-        : [{ kind: 'range', prefix, from, to }],
+    accesses: ({ list }) => readsRange(list),
   },
 }
 

@@ -1,3 +1,5 @@
+import type { KeyBounds } from './range-condition.ts'
+
 /**
  * The common types of this folder's tables: `OPERATIONS`, `STEPS` and `QUESTIONS`. Other packages use their rows
  * instead of naming operations themselves. Nothing in this folder needs the law's state, so clients can load it alone.
@@ -29,6 +31,10 @@ export type Access =
   | { readonly kind: 'govern'; readonly what: string }
 
 export const reads = (subject: Subject, name: string): Access[] => [{ kind: 'read', subject, name }]
+export const readsRange = ({ prefix = '', from, to }: KeyBounds): Access[] =>
+  from === undefined || to === undefined
+    ? reads('the keys with the prefix', prefix)
+    : [{ kind: 'range', prefix, from, to }]
 export const writes = (subject: Subject, name: string): Access[] => [{ kind: 'write', subject, name }]
 
 /**

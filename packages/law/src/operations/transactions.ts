@@ -4,6 +4,7 @@ import {
   EXPIRY_LEVEL,
   KEPT_LEASE_LEVEL,
   LONG_TRANSACTIONS_LEVEL,
+  RANGES_LEVEL,
   TRANSACTIONS_LEVEL,
 } from '../feature-level.ts'
 import { KEY_TTL_MS_MAX, SHORT_TRANSACTION_SIZE_MAX, TRANSACTION_SIZE_MAX } from '../limits.ts'
@@ -19,7 +20,8 @@ import {
   isWhole,
   type Reason,
 } from './fields.ts'
-import { type Access, namesOf, type Row, reads, writes } from './row.ts'
+import { type RangeCondition, rangeConditionOf, refusalOfRanges } from './range-condition.ts'
+import { type Access, namesOf, type Row, reads, readsRange, writes } from './row.ts'
 
 /** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
 
@@ -32,6 +34,7 @@ export const TRANSACT_LEVELS = {
   transact2: EXPIRY_LEVEL,
   transact3: CHAINS_LEVEL,
   transact4: COUNTERS_LEVEL,
+  transact5: RANGES_LEVEL,
 } as const
 type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
 
@@ -106,14 +109,14 @@ export interface TransactIncrement {
 
 export interface Transaction {
   /** The conditions. `then` runs if all of them hold or there are none, and otherwise `else` runs. */
-  readonly if?: readonly Condition[]
+  readonly if?: readonly (Condition | RangeCondition)[]
   readonly then: readonly TransactOperation[]
   readonly else?: readonly TransactOperation[]
 }
 
 export interface Transact extends Required<Omit<Transaction, 'if'>> {
   readonly op: keyof typeof TRANSACT_LEVELS
-  readonly if: readonly (Condition | ChainCondition)[]
+  readonly if: readonly (Condition | RangeCondition | ChainCondition)[]
 }
 
 /** The answer to each step, in the same form as if it stood alone. */
@@ -238,6 +241,7 @@ const BAD_TTL = `"ttlMs" is not a whole number from 1 to ${KEY_TTL_MS_MAX}`
 const BAD_KEEP = '"keepTtl" is true or left out, and does not go with "ttlMs"'
 const BAD_KEEP_LEASE = '"keepLease" is true or left out, and does not go with "lease"'
 const BAD_BOUND = '"below" and "above" are whole numbers, and go with none of "is", "version", "after" and "held"'
+const BAD_RANGE = '"count" goes with neither "key" nor "held"'
 
 export const STEP_NAMES = namesOf(STEPS)
 
@@ -262,16 +266,21 @@ export const writesOfStep = (step: TransactOperation): StepWrite[] =>
  * value.
  */
 export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }: Transact): Access[] => [
-  ...conditions.flatMap((one) => ('held' in one ? reads('the lock', one.held) : reads('the key', one.key))),
+  ...conditions.flatMap(accessesOfCondition),
   ...[...then, ...otherwise].flatMap((step) => rowOfStep(step).accesses(step)),
 ]
+
+function accessesOfCondition(condition: Transact['if'][number]): Access[] {
+  if ('count' in condition) return readsRange(condition)
+  return 'held' in condition ? reads('the lock', condition.held) : reads('the key', condition.key)
+}
 
 /**
  * The fields of conditions and steps that need a higher feature level than the first transactions, such as `increment`
  * and `ttlMs`, each with its level.
  */
 const LATER_FIELDS = [
-  ...Object.entries({ after: CHAINS_LEVEL, below: COUNTERS_LEVEL, above: COUNTERS_LEVEL }),
+  ...Object.entries({ after: CHAINS_LEVEL, below: COUNTERS_LEVEL, above: COUNTERS_LEVEL, count: RANGES_LEVEL }),
   ...STEP_NAMES.flatMap((name) => {
     const { level, fields } = STEPS[name]
     const later = Object.entries<number>(fields).filter(([, since]) => since > level)
@@ -311,6 +320,8 @@ export function transactionOf(
   const readStep = (fields: Fields<TransactOperation>) => stepOf(fields, level)
   const ifs = readAll<Transact['if'][number]>('if', conditions, (fields) => anyConditionOf(fields, level))
   if (typeof ifs === 'string') return ifs
+  const tooWide = refusalOfRanges(ifs.filter((condition) => 'count' in condition))
+  if (tooWide !== null) return tooWide
   const thens = readAll('then', then, readStep)
   if (typeof thens === 'string') return thens
   const elses = readAll('else', otherwise, readStep)
@@ -341,11 +352,10 @@ function conditionOf({ key, is, version, held, token }: Fields<Condition>): Cond
   return is === undefined && isVersion(version) ? { key, version } : BAD_CONDITION
 }
 
-function anyConditionOf(
-  fields: Fields<Condition | ChainCondition>,
-  level: number,
-): Condition | ChainCondition | Reason {
+function anyConditionOf(fields: Fields<Transact['if'][number]>, level: number): Transact['if'][number] | Reason {
   const { key, after, is, version, held, below, above } = fields
+  if (level >= RANGES_LEVEL && fields.count !== undefined)
+    return key === undefined && held === undefined ? rangeConditionOf(fields) : BAD_RANGE
   const compares = level >= COUNTERS_LEVEL && (below !== undefined || above !== undefined)
   if (!compares && (level < CHAINS_LEVEL || after === undefined)) return conditionOf(fields)
   if (!isKey(key)) return BAD_KEY

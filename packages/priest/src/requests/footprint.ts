@@ -1,40 +1,49 @@
-import { type Access, readOperation, rowOfOperation } from '@paxon/law'
+import { type KeySpan, KeySpans, readOperation, rowOfOperation, spanOfKey, spanOfRange } from '@paxon/law'
 import type { PendingRequest } from './request.ts'
 
-/** A key, or the prefix of keys, that a write depends on or changes. */
-export type KeyAccess = Extract<Access, { readonly name: string }>
-
-const parsed = new WeakMap<PendingRequest, readonly KeyAccess[]>()
-
-/** Returns what a request for the built-in store reads and writes, without its locks. Each is parsed only once. */
-export function keyAccessesOf(request: PendingRequest): readonly KeyAccess[] {
-  const known = parsed.get(request)
-  if (known !== undefined) return known
-  const operation = request.message.type === 'petition' ? readOperation(request.message.body) : ''
-  const all = typeof operation === 'string' ? [] : rowOfOperation(operation).accesses(operation)
-  const accesses = all.filter(
-    (each): each is KeyAccess => 'name' in each && (isPrefix(each) || each.subject === 'the key'),
-  )
-  if (typeof operation !== 'string' && operation.op === 'cas')
-    accesses.push({ kind: 'read', subject: 'the key', name: operation.key })
-  parsed.set(request, accesses)
-  return accesses
+/** What a write to the built-in store depends on (`read`) and may change (`write`). */
+interface Accesses {
+  readonly keys: Readonly<Record<'read' | 'write', KeySpan[]>>
+  readonly locks: Readonly<Record<'read' | 'write', string[]>>
 }
 
-export const isPrefix = ({ subject }: KeyAccess): boolean => subject === 'the keys with the prefix'
+const parsed = new WeakMap<PendingRequest, Accesses>()
 
-/** The keys and prefixes that several writes have accessed. */
+/** Returns what a request reads and writes. Each is parsed only once. */
+export const accessesOf = (request: PendingRequest): Accesses => parsed.getOrInsertComputed(request, parse)
+
+function parse({ message }: PendingRequest): Accesses {
+  const { keys, locks }: Accesses = { keys: { read: [], write: [] }, locks: { read: [], write: [] } }
+  const operation = message.type === 'petition' ? readOperation(message.body) : ''
+  if (typeof operation === 'string') return { keys, locks }
+  if (operation.op === 'cas') keys.read.push(spanOfKey(operation.key))
+  for (const access of rowOfOperation(operation).accesses(operation)) {
+    if (access.kind === 'range') keys.read.push(spanOfRange(access))
+    else if (!('name' in access)) continue
+    else if (access.subject === 'the key') keys[access.kind].push(spanOfKey(access.name))
+    else if (access.subject === 'the lock') locks[access.kind].push(access.name)
+    else keys[access.kind].push(spanOfRange({ prefix: access.name }))
+  }
+  return { keys, locks }
+}
+
+/** The keys that several writes read or change, and the locks that they change. */
 export class Footprint {
-  private readonly keys = new Set<string>()
-  private readonly prefixes = new Set<string>()
+  private readonly keys = new KeySpans<null>()
+  private readonly locks = new Set<string>()
 
-  add(accesses: readonly KeyAccess[]): void {
-    for (const access of accesses) (isPrefix(access) ? this.prefixes : this.keys).add(access.name)
+  add(write: PendingRequest): void {
+    const { keys, locks } = accessesOf(write)
+    for (const span of [...keys.read, ...keys.write]) this.keys.set(span, null)
+    for (const lock of locks.write) this.locks.add(lock)
   }
 
-  /** Whether `access` may concern one of these keys. Any prefix is taken to, which saves comparing it with them all. */
-  meets(access: KeyAccess): boolean {
-    if (isPrefix(access) || this.keys.has(access.name)) return true
-    return [...this.prefixes].some((prefix) => access.name.startsWith(prefix))
+  /** Whether `write` reads or changes one of these keys or locks. */
+  meets(write: PendingRequest): boolean {
+    const { keys, locks } = accessesOf(write)
+    return (
+      [...keys.read, ...keys.write].some((span) => this.keys.meets(span)) ||
+      [...locks.read, ...locks.write].some((lock) => this.locks.has(lock))
+    )
   }
 }

@@ -1,9 +1,16 @@
-import { UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { type KeySpan, KeySpans, spanOfKey, spanOfRange, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
-import { encodeTurnWaiting, type TurnRequest } from '@paxon/wire'
-import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX, PARKED_MAX, TURNS_MAX } from '../request-limits.ts'
+import { encodeTurnWaiting, type Petition, type TurnRequest } from '@paxon/wire'
+import {
+  CLIENT_TURN_SPANS_MAX,
+  CLIENT_TURNS_MAX,
+  PARKED_BYTES_MAX,
+  PARKED_MAX,
+  TURN_SPANS_MAX,
+  TURNS_MAX,
+} from '../request-limits.ts'
 import { mayBeRelease } from '../store/lease-rights.ts'
-import { Footprint, isPrefix, keyAccessesOf } from './footprint.ts'
+import { accessesOf, Footprint } from './footprint.ts'
 import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.ts'
 import type { PendingRequest } from './request.ts'
 
@@ -31,7 +38,8 @@ interface Turn {
   /** The caller's own id, with its owner, so that no other account can use or end this turn. */
   readonly id: string
   readonly read: PendingRequest
-  readonly keys: readonly string[]
+  /** Its keys and ranges. */
+  readonly spans: readonly KeySpan[]
   /** How long the caller needs from the answer to its write, in ms. */
   readonly ms: number
   /** When the caller first asked, by this priest's clock. */
@@ -42,7 +50,7 @@ interface Turn {
   endsAt: number
   /** The sessions whose parked writes depend on its keys, and so will lose. Null for an unasked turn. */
   readonly losers: Set<number> | null
-  /** The keys of the writes that wait for this turn, by their session. */
+  /** The keys and locks of the writes that wait for this turn, by their session. */
   readonly parked: Map<number, Footprint>
 }
 
@@ -75,7 +83,8 @@ export class KeyTurns {
   /** The turns that have not begun, oldest first. */
   private waiting: Turn[] = []
   private readonly begun = new Set<Turn>()
-  private readonly byKey = new Map<string, Turn>()
+  /** The keys that the begun turns hold. */
+  private readonly byKey = new KeySpans<Turn>()
   /** The turns that each parked write waits for. They had all begun when it arrived, so no write waits for a series. */
   private readonly awaited = new WeakMap<PendingRequest, readonly Turn[]>()
   /** How many turns each session has lost against since it had one itself. */
@@ -96,15 +105,16 @@ export class KeyTurns {
    * Handles a confirmed read that asks for a turn, or gives one back.
    * @returns whether the read is held; if not, it is an ordinary one
    */
-  holds(read: PendingRequest, { id: number, keys, ms, waitedMs }: TurnRequest): boolean {
+  holds(read: PendingRequest, { id: number, keys, ranges = [], ms, waitedMs }: TurnRequest): boolean {
     const id = idOf(read, number)
     const former = this.byId.get(id)
     if (former !== undefined) this.end(former)
-    if (keys.length === 0 || !this.options.store?.bodyRule || !this.hasRoomFor(read)) return false
+    const spans = [...keys.map(spanOfKey), ...ranges.map(spanOfRange)]
+    if (spans.length === 0 || !this.options.store?.bodyRule || !this.hasRoomFor(read, spans.length)) return false
     if (!this.exits.admits(read)) return false
     const since = read.deadline - read.message.left - waitedMs
     const times = { ms, since, begunAt: 0, endsAt: halfTimeOf(read) }
-    const turn: Turn = { id, read, keys, ...times, phase: { is: 'waiting' }, losers: new Set(), parked: new Map() }
+    const turn: Turn = { id, read, spans, ...times, phase: { is: 'waiting' }, losers: new Set(), parked: new Map() }
     this.byId.set(id, turn)
     this.waiting.splice(this.waiting.findLastIndex((other) => other.since <= since) + 1, 0, turn)
     this.heldReads.push(read)
@@ -116,7 +126,7 @@ export class KeyTurns {
   parks(write: PendingRequest): boolean {
     const { message: asked } = write
     if (this.begun.size === 0 || asked.type !== 'petition') return false
-    const contested = this.turnsReadBy(write)
+    const contested = [...this.turnsHolding(accessesOf(write).keys.read)]
     const own =
       asked.turn === undefined
         ? contested.find(({ phase }) => phase.is === 'unasked' && phase.session === asked.session)
@@ -128,13 +138,12 @@ export class KeyTurns {
       this.end(own)
       return this.parks(write)
     }
-    const turns = [...this.turnsBefore(write, asked.session)].filter((turn) => !isCommit || turn !== own)
+    const turns = [...this.turnsBefore(write, asked)].filter((turn) => !isCommit || turn !== own)
     if (isCommit && turns.length === 0) own.phase = { is: 'committing', commit: write }
     else if (isCommit) this.end(own)
     if (turns.length === 0) {
-      // A release must not overtake the writes that were made under its lock. And a session can run only so far ahead
-      // of a write that has no answer, after which all its keys would wait.
-      if (mayBeRelease(asked.body) || (!isCommit && asked.seq - asked.acked > UNACKED_ANSWERS_MAX / 2))
+      // A session can run only so far ahead of a write that has no answer, after which all its keys would wait.
+      if (!isCommit && asked.seq - asked.acked > UNACKED_ANSWERS_MAX / 2)
         for (const turn of this.begun) if (turn.parked.has(asked.session)) this.end(turn)
       return false
     }
@@ -145,9 +154,7 @@ export class KeyTurns {
     this.awaited.set(write, turns)
     parkedWrites.push(write)
     for (const turn of turns) {
-      const footprint = turn.parked.get(asked.session) ?? new Footprint()
-      footprint.add(keyAccessesOf(write))
-      turn.parked.set(asked.session, footprint)
+      turn.parked.getOrInsertComputed(asked.session, () => new Footprint()).add(write)
       if (contested.includes(turn)) turn.losers?.add(asked.session)
       turn.endsAt = Math.min(turn.endsAt, dueAt)
       if (hasRoom) this.timer.setBy(turn.endsAt)
@@ -193,47 +200,51 @@ export class KeyTurns {
     for (const all of [this.byId, this.begun, this.byKey, this.losses]) all.clear()
   }
 
-  private hasRoomFor({ client }: PendingRequest): boolean {
+  private hasRoomFor({ client }: PendingRequest, spanCount: number): boolean {
+    const fits = (turns: readonly Turn[], turnsMax: number, spansMax: number) =>
+      turns.length < turnsMax && turns.reduce((sum, { spans }) => sum + spans.length, spanCount) <= spansMax
     const all = [...this.byId.values()]
-    return all.length < TURNS_MAX && all.filter(({ read }) => read.client === client).length < CLIENT_TURNS_MAX
+    const own = all.filter(({ read }) => read.client === client)
+    return fits(all, TURNS_MAX, TURN_SPANS_MAX) && fits(own, CLIENT_TURNS_MAX, CLIENT_TURN_SPANS_MAX)
   }
 
   /**
    * Returns the turns that a write must wait for: those whose keys it changes, and those behind which its session has
-   * a write that shares a key with it. So one session's writes of a key keep their order.
+   * a write that shares a key or lock with it. So one session's writes of a key keep their order. A release follows all
+   * parked writes of its session, since any of them may have been made under its lock.
    */
-  private turnsBefore(write: PendingRequest, session: number): Set<Turn> {
-    const turns = new Set(this.turnsChangedBy(write))
+  private turnsBefore(write: PendingRequest, { session, body }: Petition): Set<Turn> {
+    const turns = this.turnsChangedBy(write)
+    const isRelease = mayBeRelease(body)
     for (const turn of this.begun) {
       const footprint = turn.parked.get(session)
-      if (footprint && keyAccessesOf(write).some((access) => footprint.meets(access))) turns.add(turn)
+      if (footprint && (isRelease || footprint.meets(write))) turns.add(turn)
     }
     return turns
   }
 
-  private turnsReadBy(write: PendingRequest): Turn[] {
-    return keyAccessesOf(write).flatMap(({ kind, name }) => (kind === 'read' && this.byKey.get(name)) || [])
+  private turnsChangedBy(write: PendingRequest): Set<Turn> {
+    return this.turnsHolding(accessesOf(write).keys.write)
   }
 
-  private *turnsChangedBy(write: PendingRequest): Generator<Turn> {
-    for (const access of keyAccessesOf(write)) {
-      if (access.kind !== 'write') continue
-      for (const key of isPrefix(access) ? this.byKey.keys() : [access.name]) {
-        const turn = key.startsWith(access.name) ? this.byKey.get(key) : undefined
-        if (turn !== undefined) yield turn
-      }
-    }
+  private turnsHolding(spans: readonly KeySpan[]): Set<Turn> {
+    // Merging keeps the cost linear if many steps of a transaction name the same wide prefix.
+    const merged = new KeySpans<null>()
+    for (const span of spans) merged.set(span, null)
+    const turns = new Set<Turn>()
+    for (const span of merged) for (const { value } of this.byKey.overlapping(span)) turns.add(value)
+    return turns
   }
 
   /** Begins each turn whose keys are neither held nor wanted by an older one. */
   private beginTurns(now: number): void {
     this.hasChanged = false
-    const wanted = new Set<string>()
+    const wanted = new KeySpans<null>()
     const beginning = new Map<Turn, PendingRequest[]>()
     for (const turn of this.waiting) {
-      const isFree = turn.keys.every((key) => !wanted.has(key) && !this.byKey.has(key))
+      const isFree = turn.spans.every((span) => !wanted.meets(span) && !this.byKey.meets(span))
       if (isFree && !turn.read.done) beginning.set(turn, [])
-      for (const key of turn.keys) wanted.add(key)
+      for (const span of turn.spans) wanted.set(span, null)
     }
     if (beginning.size === 0) return
     this.waiting = this.waiting.filter((turn) => !beginning.has(turn))
@@ -249,7 +260,7 @@ export class KeyTurns {
     turn.begunAt = now
     turn.endsAt = now + ms
     this.begun.add(turn)
-    for (const key of turn.keys) this.byKey.set(key, turn)
+    for (const span of turn.spans) this.byKey.set(span, turn)
   }
 
   private grantIfDrained(turn: Turn, now: number): void {
@@ -290,7 +301,7 @@ export class KeyTurns {
       this.heldReads.delete(read)
       this.open.answer(read, read.atLeast, encodeTurnWaiting())
     }
-    if (this.begun.delete(turn)) for (const key of turn.keys) this.byKey.delete(key)
+    if (this.begun.delete(turn)) for (const span of turn.spans) this.byKey.delete(span)
     const isFree = (write: PendingRequest) => !this.awaited.get(write)?.some((each) => this.begun.has(each))
     if (turn.parked.size > 0) for (const write of this.parkedWrites.remove(isFree)) this.exits.propose(write)
     this.changed()

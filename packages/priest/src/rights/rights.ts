@@ -1,4 +1,4 @@
-import type { AccountRights, Subject } from '@paxon/law'
+import type { AccountRights, KeyBounds, Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
 
 /** Why a request is refused, as a phrase such as "may not write the key …"; null if it is allowed. */
@@ -54,9 +54,19 @@ export class Rights {
 
   /** Whether the key range [`from`, `to`) lies within one readable prefix. */
   mayReadRange(from: string, to: string): boolean {
-    return this.read.some((prefix) => from.startsWith(prefix) && (to.startsWith(prefix) || isEndOf(prefix, to)))
+    return isRangeWithin(this.read, from, to)
+  }
+
+  /** Whether all keys of a range lie within one writable prefix. */
+  mayWriteRange({ prefix = '', from, to }: KeyBounds): boolean {
+    return (
+      isWithin(this.write, prefix) || (from !== undefined && to !== undefined && isRangeWithin(this.write, from, to))
+    )
   }
 }
+
+const isRangeWithin = (prefixes: readonly string[], from: string, to: string): boolean =>
+  prefixes.some((prefix) => from.startsWith(prefix) && (to.startsWith(prefix) || isEndOf(prefix, to)))
 
 function isWithin(prefixes: readonly string[], name: string): boolean {
   for (const prefix of prefixes) if (name.startsWith(prefix)) return true

@@ -1,9 +1,19 @@
-import { attachedPut, attachedQuestion, attachedTransaction, EMPTY_QUESTION, endBody } from '@paxon/law'
+import {
+  attachedPut,
+  attachedQuestion,
+  attachedTransaction,
+  EMPTY_QUESTION,
+  endBody,
+  lockBody,
+  unlockBody,
+} from '@paxon/law'
 import { type CitizenReply, decodeTurnAnswer, type TurnRequest, textOf } from '@paxon/wire'
 import { settled } from '../../../../testing/citizen/citizen.ts'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 import type { Host } from '../../../../testing/priest/host.ts'
+import { Island } from '../../../../testing/priest/island.ts'
 import { CLIENT_TURNS_MAX, PARKED_BYTES_MAX } from '../../src/request-limits.ts'
+import { KeyTurns } from '../../src/requests/key-turns.ts'
 
 /** Turns at keys, request by request. What they do for whole calls is in citizen/test/keys/contention.heavy.test.ts. */
 
@@ -30,7 +40,7 @@ async function caller(name = 'shared', at: Host = island.follower) {
     put: (key: string, value: string, more?: Parameters<typeof send>[1]) => send(attachedPut(key, value), more),
     get: (key: string) => inquire(get(key), undefined),
     ask: (keys: string[], { left, ...more }: Partial<TurnRequest> & { left?: number } = {}) =>
-      inquire(get(keys[0] ?? ''), { id: 1, keys, ms: 500, waitedMs: 0, ...more }, left),
+      inquire(get(keys[0] ?? 'own/k'), { id: 1, keys, ms: 500, waitedMs: 0, ...more }, left),
     giveBack: () => inquire(EMPTY_QUESTION, { id: 1, keys: [], ms: 0, waitedMs: 0 }),
   }
 }
@@ -143,11 +153,120 @@ test("a session's write does not overtake its parked deletion of a prefix, which
   expect(decreeOf(deletion)).toBeLessThan(decreeOf(write))
 })
 
-test("a release neither waits nor overtakes its session's parked write", async () => {
-  const { other } = await inTurn()
+test("a release follows its session's parked write, and ends no turn", async () => {
+  const { holder, other } = await inTurn()
   const [write, release] = [other.put('k', ''), other.send(endBody(99))]
+  const foreign = (await caller()).send(endBody(99))
   await moment()
+  expect([write(), release(), foreign()?.type]).toEqual([undefined, undefined, 'answer'])
+  const commit = holder.put('k', '', { turn: 1 })
+  await moment()
+  expect(decreeOf(commit)).toBeLessThan(decreeOf(write))
   expect(decreeOf(write)).toBeLessThan(decreeOf(release))
+})
+
+test("a request for a lock does not overtake its session's parked release, which would then free it", async () => {
+  const { other } = await inTurn({ ms: 200 })
+  const take = (lock: string) => other.send(lockBody(lock, { lease: 99, permits: 1, value: '', wait: true }))
+  other.put('k', '')
+  const [release, same, apart] = [other.send(unlockBody('l', 99)), take('l'), take('m')]
+  await island.pass(300)
+  expect(decreeOf(apart)).toBeLessThan(decreeOf(release))
+  expect(decreeOf(release)).toBeLessThan(decreeOf(same))
+})
+
+test('a write that waits for two turns stays behind its predecessor when the first of them ends', async () => {
+  const { holder, other } = await inTurn()
+  holder.ask(['j'], { id: 2, ms: 100 })
+  await moment()
+  const both = attachedTransaction({ then: ['k', 'j'].map((put) => ({ put, value: 'second' })) })
+  const [first, second] = [other.put('k', 'first'), other.send(both)]
+  await island.pass(600)
+  expect(decreeOf(first)).toBeLessThan(decreeOf(second))
+})
+
+test("a range condition sees its session's parked write", async () => {
+  const { other } = await inTurn({ ms: 100 })
+  const check = (from: string, to: string) =>
+    other.send(attachedTransaction({ if: [{ from, to, count: 0, newest: 0 }], then: [] }))
+  const [write, over, beside] = [other.put('k', ''), check('j', 'l'), check('a', 'j')]
+  await island.pass(200)
+  expect(decreeOf(beside)).toBeLessThan(decreeOf(write))
+  expect(decreeOf(write)).toBeLessThan(decreeOf(over))
+})
+
+/** Returns the keys whose puts wait, when a caller has asked for a turn. */
+async function parkedOf(keys: string[]): Promise<string[]> {
+  await moment()
+  const other = await caller('writer')
+  const writes = keys.map((key) => other.put(key, ''))
+  await moment()
+  return keys.filter((_, at) => writes[at]() === undefined)
+}
+
+const manyKeys = (length: number, prefix = 'k') => Array.from({ length }, (_, at) => `${prefix}${at}`)
+
+test('a turn holds ranges, with the keys that do not exist yet', async () => {
+  const holder = await caller()
+  holder.ask([], { ranges: [{ prefix: 'a/' }, { from: 'c', to: 'e' }] })
+  expect(await parkedOf(['a', 'a/', 'a/new', 'a0', 'c', 'd', 'e'])).toEqual(['a/', 'a/new', 'c', 'd'])
+  holder.giveBack()
+  expect(await parkedOf(['a/new', 'd'])).toEqual([])
+})
+
+test('turns whose keys and ranges overlap follow each other', async () => {
+  const { holder, other } = await inTurn()
+  const asked = [other.ask([], { ranges: [{ from: 'j' }] }), other.ask(['z'], { id: 2 }), other.ask(['i'], { id: 3 })]
+  await moment()
+  expect(asked.map(turnOf)).toEqual(['held', 'held', GRANTED])
+  holder.giveBack()
+  await moment()
+  expect(asked.map(turnOf)).toEqual([GRANTED, 'held', GRANTED])
+})
+
+test('a turn holds only ranges that its caller may write', async () => {
+  const ranges = [{}, { prefix: 'k' }, { from: 'own/m' }, { prefix: 'own/a' }, { from: 'own/y', to: 'own0' }]
+  ;(await caller('reader')).ask([], { ranges })
+  expect(await parkedOf(['k', 'own/a1', 'own/m', 'own/z', 'z'])).toEqual(['own/a1', 'own/z'])
+})
+
+test('a turn holds as many keys as a transaction can read', async () => {
+  ;(await caller()).ask(manyKeys(2_048))
+  expect(await parkedOf(['k0', 'k2047', 'k2048'])).toEqual(['k0', 'k2047'])
+})
+
+test('of very long keys a turn holds the last ones', async () => {
+  const keys = manyKeys(500, 'k'.repeat(1_000))
+  ;(await caller()).ask(keys)
+  expect(await parkedOf([keys[0], keys[250], keys[499]])).toEqual([keys[250], keys[499]])
+})
+
+test('at level 10 a priest forwards 32 keys and no range, since its president may accept no more', async () => {
+  const held = await Island.foundedWith({ holdLevel: 10 }, 'alpha', 'beta', 'gamma')
+  const holds = jest.spyOn(KeyTurns.prototype, 'holds')
+  await held.pass(500)
+  const raw = held.greeting(held.follower.name)
+  await held.until(() => raw.replies.length > 0)
+  const turn = { id: 1, keys: manyKeys(40), ms: 500, waitedMs: 0 }
+  raw.ask({
+    type: 'inquiry',
+    level: 'linearizable',
+    seen: 0,
+    left: 4_000,
+    body: EMPTY_QUESTION,
+    turn: { ...turn, ranges: [{}] },
+  })
+  await held.pass(30)
+  expect(holds.mock.calls.map(([, asked]) => asked)).toEqual([{ ...turn, keys: turn.keys.slice(8) }])
+  holds.mockRestore()
+})
+
+test('a client whose turns have too many keys gets no more, and others still do', async () => {
+  const [greedy, other] = [await caller(), await caller()]
+  const asked = ['a', 'b', 'c'].map((prefix, at) => greedy.ask(manyKeys(2_048, prefix), { id: at + 2 }))
+  asked.push(other.ask(manyKeys(2_048)))
+  await moment()
+  expect(asked.map(turnOf)).toEqual([GRANTED, GRANTED, 'not offered', GRANTED])
 })
 
 test.each([
@@ -209,7 +328,7 @@ test("a parked write does not fill its session's window for other keys", async (
   expect(write()?.type).toBe('answer')
 })
 
-test("parked writes that fill their client's window at a follower hold back no other key and no release", async () => {
+test("parked writes that fill their client's window at a follower hold back no other key", async () => {
   const { holder, other } = await inTurn({ ms: 1_000 })
   holder.get('j')
   const write = other.put('k', 'x'.repeat(140_000))
@@ -220,6 +339,8 @@ test("parked writes that fill their client's window at a follower hold back no o
   await moment()
   expect([write(), second()]).toEqual([undefined, undefined])
   const release = other.send(endBody(99))
+  await moment()
+  holder.giveBack()
   await island.until(() => release() !== undefined, 200)
   expect(decreeOf(second)).toBeLessThan(decreeOf(release))
 })

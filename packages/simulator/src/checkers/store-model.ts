@@ -1,4 +1,11 @@
-import { DELETED_MAX, type Operation, PERMITS_MAX, type Transact, type TransactOperation } from '@paxon/law'
+import {
+  DELETED_MAX,
+  type KeyBounds,
+  type Operation,
+  PERMITS_MAX,
+  type Transact,
+  type TransactOperation,
+} from '@paxon/law'
 
 export interface Entry {
   readonly value: string
@@ -93,6 +100,15 @@ export class StoreModel {
     return [...this.texts].flatMap(([decree, text]) => (parts.some((part) => text.includes(part)) ? [decree] : []))
   }
 
+  /** Returns the keys of a range in their order. Simulated programs use only keys whose order is that of UTF-16. */
+  rangeAfter(decree: number, { prefix = '', from = '', to }: KeyBounds): { key: string; version: number }[] {
+    return this.keys
+      .allAfter(decree)
+      .filter(([key]) => key.startsWith(prefix) && key >= from && (to === undefined || key < to))
+      .map(([key, { version }]) => ({ key, version }))
+      .sort((a, b) => (a.key < b.key ? -1 : 1))
+  }
+
   lockAfter(decree: number, name: string): Lock {
     return this.locks.after(decree, name) ?? FREE
   }
@@ -172,6 +188,10 @@ export class StoreModel {
     const holds = (condition: Transact['if'][number]): boolean | null => {
       if ('held' in condition)
         return this.lockAfter(decree - 1, condition.held).holders.some(({ token }) => token === condition.token)
+      if ('count' in condition) {
+        const versions = this.rangeAfter(decree - 1, condition).map(({ version }) => version)
+        return versions.length === condition.count && Math.max(0, ...versions) === condition.newest
+      }
       const entry = get(condition.key)
       if ('after' in condition) return entry !== null && entry.version === decreeOf?.(condition.after)
       const { is, version, below = Number.POSITIVE_INFINITY, above = Number.NEGATIVE_INFINITY }: Compared = condition

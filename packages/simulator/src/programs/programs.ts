@@ -9,6 +9,7 @@ import type { Chance } from '../world/chance.ts'
 import type { PriestHost, World } from '../world/hosts.ts'
 import { attempt, type ProgramPlan, SimulatedProgram, steady } from '../world/programs.ts'
 import { SimulatedWatcher } from '../world/watchers.ts'
+import { book } from './booking.ts'
 import { Consumers } from './consuming.ts'
 import { contend } from './contending.ts'
 import { keys, LONG_MS } from './keys.ts'
@@ -135,7 +136,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     if (job === 'watch') watchBriefly(program, chance.split('briefly'))
     if (job === 'watch') return this.watch(service, chance)
     if (job === 'lead') return lead(program, chance, this.terms)
-    const others = { write, history, past, locks, runOnce, keys, share, read, contend }
+    const others = { write, history, past, locks, runOnce, keys, share, read, contend, book }
     others[job](program, chance)
     return undefined
   }
