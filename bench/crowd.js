@@ -1,4 +1,3 @@
-// @ts-check
 // A process with many clients, whose work would otherwise delay the process that measures. It carries out one order at
 // a time. Times are those of the day, in ms.
 import { fork } from 'node:child_process'

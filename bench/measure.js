@@ -1,4 +1,3 @@
-// @ts-check
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../testing/eventually.js'

@@ -1,4 +1,3 @@
-// @ts-check
 // What the clients of the scenario `loads` do.
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'

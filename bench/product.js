@@ -1,4 +1,3 @@
-// @ts-check
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @ts-check
 import { join } from 'node:path'
 import { soon } from '../testing/eventually.js'
 import { entryOf } from './measure.js'

@@ -1,4 +1,3 @@
-// @ts-check
 // The runner behind `npm run bench`. docs/internals/BENCHMARKS.md explains the scenarios.
 import { existsSync, readdirSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'

@@ -1,4 +1,3 @@
-// @ts-check
 import { randomBytes } from 'node:crypto'
 import { statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,3 @@
-// @ts-check
 import { markdown, whole } from '../testing/figures.js'
 import { entryOf, median } from './measure.js'
 import { SIDES } from './sides.js'

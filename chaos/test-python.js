@@ -1,4 +1,3 @@
-// @ts-check
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'

@@ -1,4 +1,3 @@
-// @ts-check
 import { deepStrictEqual } from 'node:assert'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'

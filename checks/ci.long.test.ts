@@ -102,7 +102,7 @@ test('the gate has the same seeds in each run and wide bounds, and --all has fre
     expect(command).toMatch(/ --seed 1\b|console --short$/)
   expect(gate.stdout).not.toContain('TIMED=1')
   expect(all.stdout).not.toMatch(/ --seed 1\b|TIMED=\n/)
-  const simulation = commandsIn(runCi({ flags: ['long'] })).find((command) => command.includes('simulate --seed'))
+  const simulation = commandsIn(runCi({ flags: ['long'] })).find((command) => command.includes('simulate -- --seed'))
   expect([typeof simulation, commandsIn(all).includes(`${simulation}`)]).toEqual(['string', false])
 })
 

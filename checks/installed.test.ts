@@ -23,6 +23,7 @@ if (BROWSER === undefined) console.warn('No page is tested, because there is no 
 jest.setTimeout(600_000)
 
 const sandbox = new Sandbox()
+const repository = sandbox.folder('repository')
 const fromGit = sandbox.folder('from git')
 const fromTarball = sandbox.folder('from a tarball')
 const tarball = join(sandbox.root, `paxon-${JSON.parse(read('package.json')).version}.tgz`)
@@ -54,7 +55,6 @@ async function installFromTarball(): Promise<void> {
 
 /** The repository that npm clones has the files as they are, committed or not. */
 async function installFromGit(): Promise<void> {
-  const repository = sandbox.folder('repository')
   const { stdout } = await sandbox.run(ROOT, 'git', 'ls-files', '--cached', '--others', '--exclude-standard')
   for (const path of stdout.split('\n').filter((path) => path !== '' && existsSync(join(ROOT, path))))
     cpSync(join(ROOT, path), join(repository, path))
@@ -111,6 +111,20 @@ main(process.argv[2] ?? '').then((value: string | null) => console.log(value, ty
 `
 
 describe('installed from a git URL,', () => followReadme(sandbox, fromGit))
+
+describe('installed from a git URL by pnpm,', () => {
+  const folder = sandbox.folder('by pnpm')
+
+  beforeAll(async () => {
+    const tools = sandbox.folder('pnpm')
+    await sandbox.install(tools, 'pnpm')
+    const url = `git+file://${repository}#${(await sandbox.run(repository, 'git', 'rev-parse', 'HEAD')).stdout.trim()}`
+    sandbox.write(folder, { 'package.json': '{}', 'pnpm-workspace.yaml': `allowBuilds:\n  paxon@${url}: true\n` })
+    await sandbox.run(folder, join(tools, 'node_modules/.bin/pnpm'), 'add', url, '--store-dir', sandbox.folder('store'))
+  })
+
+  followReadme(sandbox, folder)
+})
 
 test('the package is built without a warning', () => {
   expect(packing).not.toContain('[WARNING]')

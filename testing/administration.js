@@ -1,4 +1,3 @@
-// @ts-check
 import { eventually } from './eventually.js'
 
 // The president answers a change of an account or a limit before its followers have applied it. A test that then turns

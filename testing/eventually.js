@@ -1,5 +1,3 @@
-// @ts-check
-
 /** How long anything may take on a busy machine. */
 export const DEADLINE_MS = 20_000
 /** The limit for a whole test, which waits for many things in turn. */

@@ -1,4 +1,3 @@
-// @ts-check
 import { setTimeout as sleep } from 'node:timers/promises'
 import { getQuestion, listQuestion, putBody, transactBody } from '@paxon/law'
 import { entryOf, inParallel, MIB, memoryProbe, peakMiBOf, times } from '../measure.js'

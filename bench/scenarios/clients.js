@@ -1,4 +1,3 @@
-// @ts-check
 import { whole } from '../../testing/figures.js'
 import { inParallel, MIB, median, memoryProbe } from '../measure.js'
 import { withClients } from '../rounds.js'

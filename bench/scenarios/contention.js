@@ -1,4 +1,3 @@
-// @ts-check
 import { entryOf, median, sum, times } from '../measure.js'
 import { withClients } from '../rounds.js'
 

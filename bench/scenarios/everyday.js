@@ -1,4 +1,3 @@
-// @ts-check
 import { setTimeout as sleep } from 'node:timers/promises'
 import { cpuMs } from '../../testing/processes/machine.js'
 import { entryOf, inParallel, keyOf, ownMiBOf, sum } from '../measure.js'

@@ -1,4 +1,3 @@
-// @ts-check
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../testing/eventually.js'

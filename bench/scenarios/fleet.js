@@ -1,4 +1,3 @@
-// @ts-check
 import { setTimeout as sleep } from 'node:timers/promises'
 import { whole } from '../../testing/figures.js'
 import { signal } from '../../testing/processes/machine.js'

@@ -1,5 +1,3 @@
-// @ts-check
-
 import { Agent, get } from 'node:https'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

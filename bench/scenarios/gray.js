@@ -1,4 +1,3 @@
-// @ts-check
 import { spawnSync } from 'node:child_process'
 import { FAULTS, faultOf } from '../../testing/gray/faults.js'
 import { runTrials } from '../../testing/gray/run-trials.js'

@@ -1,4 +1,3 @@
-// @ts-check
 import { randomUUID } from 'node:crypto'
 import { Agent, request } from 'node:https'
 import { text } from 'node:stream/consumers'

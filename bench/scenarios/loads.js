@@ -1,4 +1,3 @@
-// @ts-check
 import { soon } from '../../testing/eventually.js'
 import { cpuTimeOf, entryOf, inParallel, load, median, peakMiBOf, times } from '../measure.js'
 import { LOADS } from '../operations.js'

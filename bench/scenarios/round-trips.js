@@ -1,4 +1,3 @@
-// @ts-check
 // packages/priest/test/requests/round-trips.heavy.test.ts pins these counts.
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'

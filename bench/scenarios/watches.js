@@ -1,4 +1,3 @@
-// @ts-check
 import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { whole } from '../../testing/figures.js'

@@ -1,4 +1,3 @@
-// @ts-check
 import { workOff } from '../../examples/work/work-off.js'
 import { entryOf, inParallel, timed, times } from '../measure.js'
 import { clusterOf } from '../sides.js'

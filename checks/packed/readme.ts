@@ -16,7 +16,7 @@ const USE = `Citizen.connect({ at: process.argv[2] }).then(async (citizen) => {
 /** Does what the README says, in a folder in which `paxon` is installed. */
 export function followReadme(sandbox: Sandbox, folder: string): void {
   const node = process.execPath
-  const parliament = join(folder, 'node_modules/.bin/parliament')
+  const parliament = join(folder, 'node_modules/paxon/bin/paxon.js')
 
   describe('beside up,', () => {
     let up: Parliament
@@ -40,8 +40,10 @@ export function followReadme(sandbox: Sandbox, folder: string): void {
       for (const file of ['use.mjs', 'use.cjs'])
         expect((await sandbox.run(folder, node, file, up.url)).stdout).toBe('blue function\n')
       for (const command of ['paxon', 'parliament']) {
-        const args = [join('node_modules/.bin', command), 'inquire', 'colour', '--at', up.url]
-        expect((await sandbox.run(folder, node, ...args)).stdout).toMatch(/^blue\s/)
+        const args = ['inquire', 'colour', '--at', up.url]
+        expect((await sandbox.run(folder, join(folder, 'node_modules/.bin', command), ...args)).stdout).toMatch(
+          /^blue\s/,
+        )
       }
     })
   })

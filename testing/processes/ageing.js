@@ -1,5 +1,3 @@
-// @ts-check
-
 /** @typedef {import('paxon/client').Citizen} Citizen */
 
 const PREFIX = 'ageing/'

@@ -1,4 +1,3 @@
-// @ts-check
 import { spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { appendFileSync } from 'node:fs'
