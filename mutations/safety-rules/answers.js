@@ -172,12 +172,8 @@ export const ANSWERS = [
     test: ['packages/citizen/test/locks/run-once.heavy.test.ts', 'a kept result stays'],
   },
   {
-    name: 'window-erases-hits',
-    edit: [
-      'packages/parliament/src/entries/express-rate-limit.ts',
-      'tx.put(key, value, { ttlMs: this.#windowMs })',
-      'await this.#citizen.put(key, value, { ttlMs: this.#windowMs })',
-    ],
-    test: ['packages/parliament/test/citizens/rate-limit.test.ts', 'no hit is lost'],
+    name: 'windows-share-a-count',
+    edit: ['packages/parliament/src/entries/express-rate-limit.ts', '{this.#windowMs}`', '{0}`'],
+    test: ['packages/parliament/test/citizens/rate-limit.test.ts', 'share no count'],
   },
 ]

@@ -6,6 +6,11 @@ const WATCH_HISTORY = 'packages/citizen/test/watches/watch-history.heavy.test.ts
 export const WATCHES = [
   pastFault('stale-first-state'),
   {
+    name: 'unconfirmed-vacancy',
+    edit: ['packages/citizen/src/locks/leaders.ts', 'leader === null && event.value.unconfirmed', 'false'],
+    test: ['packages/citizen/test/watches/first-state.heavy.test.ts', 'leaders does not say that nobody leads'],
+  },
+  {
     name: 'resume-at-present',
     edit: [
       'packages/priest/src/store/watches.ts',

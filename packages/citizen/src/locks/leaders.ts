@@ -1,3 +1,4 @@
+import { isOutage, ParliamentError } from '@paxon/wire'
 import { RESTORED_FROM } from '../connection/last-seen.ts'
 import { limitsIn } from '../deadline.ts'
 import { type CallOptions, checkCall } from '../options.ts'
@@ -50,15 +51,18 @@ export class Leaders {
 
   follow(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
     let watched: LockEvents | null = null
+    let isEnded = false
     const leaders = this.#leadersAmong(name, () => {
       checkLockName(name)
       checkCall('leaders', options)
       watched = this.#watches.watchLock(name, limitsIn(options))
+      if (isEnded) void watched.return?.()
       return watched
     })
     // A generator that awaits an event ignores `return` until one arrives, so end the watch first.
     const end = leaders.return.bind(leaders)
     leaders.return = async (value) => {
+      isEnded = true
       await watched?.return?.()
       return await end(value)
     }
@@ -66,7 +70,7 @@ export class Leaders {
   }
 
   async *#leadersAmong(name: string, watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
-    const events = watch()
+    let events = watch()
     let shown: string | null | undefined
     for (let event = await events.next(); !event.done;) {
       // `holders` is sorted by token.
@@ -78,6 +82,11 @@ export class Leaders {
       const hasEnded = () => first === undefined || (ended() !== undefined && ended() !== namesake)
       const mark = event.value.unconfirmed && { unconfirmed: true as const }
       const leader = first === undefined || hasEnded() ? null : { value: first.value, token: first.token, ...mark }
+      if (leader === null && event.value.unconfirmed) {
+        // A null cannot carry the mark, and a leader may have been elected elsewhere. So ask until a majority answers.
+        ;[events, event] = await watchAgain(events, watch)
+        continue
+      }
       // Compare the value too, since a newly founded parliament can repeat a token.
       const now = leader && `${leader.token} ${leader.value}`
       if (shown !== now) yield leader
@@ -107,6 +116,19 @@ export class Leaders {
         this.#wakers.add(wake)
       })
     return !hasCome
+  }
+}
+
+/** Replaces a watch, and returns the new one with its first event. Like the old one, it outlasts any outage. */
+async function watchAgain(old: LockEvents, watch: () => LockEvents) {
+  void old.return?.()
+  for (;;) {
+    const events = watch()
+    try {
+      return [events, await events.next()] as const
+    } catch (error) {
+      if (!(error instanceof ParliamentError && isOutage(error.code))) throw error
+    }
   }
 }
 

@@ -57,6 +57,44 @@ test.each([
   expect(island.clock.now() - begunAt).toBeCloseTo(ms, -2)
 })
 
+describe('without a majority, leaders does not say that nobody leads', () => {
+  async function waiting(name: string) {
+    const { island, behind, others } = await withOneBehind()
+    const citizen = citizenOf(island, [behind.name], { learn: false })
+    const leaders = citizen.leaders(name, { deadlineMs: 2_000 })
+    const ended = jest.fn()
+    const first = leaders.next()
+    first.then(ended, ended)
+    await island.pass(5_000)
+    expect(ended).not.toHaveBeenCalled()
+    const heal = () => {
+      for (const other of others) {
+        island.hub.mend(other, behind.name)
+        island.hub.mend(behind.name, other)
+      }
+    }
+    return { island, behind, citizen, leaders, first, heal }
+  }
+
+  test.each([
+    ['l', { value: 'ada', token: expect.any(Number) }],
+    ['vacant', null],
+  ])('and begins with the truth about %s afterwards, even if its priest was away', async (name, leader) => {
+    const { island, behind, first, heal } = await waiting(name)
+    behind.kill()
+    await island.pass(5_000)
+    heal()
+    void behind.start()
+    expect((await settled(island, first)).value).toEqual(leader)
+  })
+
+  test.each(['return', 'close'])('and %s ends the wait', async (how) => {
+    const { island, citizen, leaders, first } = await waiting('l')
+    void (how === 'close' ? citizen.close() : leaders.return())
+    expect(await settled(island, first, 100)).toMatchObject({ done: true })
+  })
+})
+
 test('only a priest with a vote gives an unconfirmed state', async () => {
   const { island, behind, reader } = await withOneBehind({ isWiped: true })
   island.president.kill()

@@ -1,7 +1,7 @@
 /** The entry point `paxon/express-rate-limit`. */
 
 import { createHash } from 'node:crypto'
-import type { Citizen, TransactStep, Tx } from '@paxon/citizen'
+import type { Citizen, TransactStep } from '@paxon/citizen'
 import { KEY_BYTES_MAX, KEY_TTL_MS_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { checkMs } from '@paxon/wire'
@@ -17,8 +17,6 @@ interface Hits {
   resetTime: Date
 }
 
-/** The parliament may overstate a key's remaining TTL by this much. */
-const TTL_SLACK_MS = 1_000
 const WARN_EVERY_MS = 60_000
 
 /**
@@ -29,14 +27,13 @@ export class PaxonStore {
   readonly prefix: string
   readonly #citizen: Citizen
   readonly #failFast: boolean
-  /** The counters whose window is being shortened. */
-  readonly #shortening = new Set<string>()
   #windowMs = 60_000
   #warnedAt = Number.NEGATIVE_INFINITY
 
   /**
-   * @param options `prefix` is put before each client's key, and must be unique to each limiter. Default `rate/`. With
-   * `failFast: false`, each request waits for its deadline even while the parliament is known to be unreachable.
+   * @param options `prefix` is put before each client's key. Default `rate/`. Limiters with the same prefix and window
+   * share their counts. With `failFast: false`, each request waits for its deadline even while the parliament is known
+   * to be unreachable.
    */
   constructor(
     citizen: Citizen,
@@ -60,9 +57,7 @@ export class PaxonStore {
   }
 
   async increment(client: string): Promise<Hits> {
-    const key = this.#keyOf(client)
-    const { value, ttlMs } = await this.#count(key)
-    if (this.#outlastsWindow(ttlMs) && !this.#shortening.has(key)) await this.#shorten(key)
+    const { value, ttlMs } = await this.#count(this.#keyOf(client))
     return this.#hits(value, ttlMs)
   }
 
@@ -78,32 +73,12 @@ export class PaxonStore {
       const { version } = counter
       await this.#citizen.transact({ if: [{ key, version }], then: [{ put: key, value: '0', keepTtl: true }] })
     } catch (error) {
-      this.#warn('take a hit back', error as Error)
+      this.#warn(error as Error)
     }
   }
 
   async resetKey(client: string): Promise<void> {
     await this.#citizen.delete(this.#keyOf(client))
-  }
-
-  /** Whether a counter with this TTL was created with a longer window, or written without a TTL. */
-  #outlastsWindow(ttlMs: number | undefined): boolean {
-    return ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS
-  }
-
-  /** Resets a counter's TTL. A plain write could erase a later hit, and a `cas` would lose to a stream of hits. */
-  async #shorten(key: string): Promise<void> {
-    const shorten = async (tx: Tx) => {
-      const { value, ttlMs } = await tx.get(key)
-      if (value !== null && this.#outlastsWindow(ttlMs)) tx.put(key, value, { ttlMs: this.#windowMs })
-    }
-    this.#shortening.add(key)
-    await this.#citizen
-      .atomically(shorten)
-      // If the prefix is at its memory limit, adding a TTL is refused, so delete the counter instead.
-      .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.#citizen.delete(key) : Promise.reject(error)))
-      .catch((error) => this.#warn('shorten a window', error))
-    this.#shortening.delete(key)
   }
 
   /**
@@ -123,17 +98,20 @@ export class PaxonStore {
     return this.#citizen.transact({ if: [{ key, version: null }], then: [], else: [step] })
   }
 
-  /** Returns a client's key. Clients control their names, so a name that is too long or invalid Unicode is hashed. */
+  /**
+   * Returns a client's key. It ends with the window, since a short window would otherwise reset the count of a long
+   * one. Clients control their names, so a name that is too long or invalid Unicode is hashed.
+   */
   #keyOf(client: string): string {
-    const key = this.prefix + client
+    const key = `${this.prefix}${client}@${this.#windowMs}`
     if (Buffer.byteLength(key) <= KEY_BYTES_MAX && !/\p{Surrogate}/u.test(key)) return key
     return `${this.prefix}#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
   }
 
-  #warn(what: string, { message }: Error): void {
+  #warn({ message }: Error): void {
     if (performance.now() - this.#warnedAt < WARN_EVERY_MS) return
     this.#warnedAt = performance.now()
-    warn('PAXON_RATE_LIMIT', `The rate limiter of "${this.prefix}" could not ${what}: ${message}`)
+    warn('PAXON_RATE_LIMIT', `The rate limiter of "${this.prefix}" could not take a hit back: ${message}`)
   }
 
   #hits(totalHits: number, leftMs = this.#windowMs): Hits {

@@ -406,7 +406,7 @@ story('rate limit: all servers together allow an address three requests a minute
     statusOf(server, { headers: { 'x-forwarded-for': `192.0.2.${caller}` } })
   const answers = async (requests: Status[]) => (await (await arrived(calls, requests))(day)).sort()
   const [[old, { citizen }], [other]] = [await serve(), await serve()]
-  await soon(shop.put('rate/192.0.2.9', 'many'))
+  await soon(shop.put('rate/192.0.2.9@60000', 'many'))
   expect(await answers([from(9, old), ...times(40, (i) => from(1, i % 2 ? old : other))])).toEqual([
     200,
     200,

@@ -64,13 +64,22 @@ test(
 )
 
 test(
-  'a counter of a longer window, or of none, ends when the client is told so',
-  withStore(async (store, citizen) => {
-    for (const ttlMs of [86_400_000, undefined]) {
-      await citizen.put('rate/ada', '7', { ttlMs })
-      expect(await store.increment('ada')).toMatchObject({ totalHits: 8 })
-      expect((await citizen.get('rate/ada')).ttlMs).toBeLessThanOrEqual(60_000)
-    }
+  'limiters with different windows share no count, whatever their prefixes and clients are called',
+  withStore(async (_, citizen) => {
+    const limiters = [
+      ['rate/', 900_000],
+      ['rate/', 11_000],
+      ['rate/1', 1_000],
+      ['rate/', 1_000],
+    ].map(([prefix, windowMs]) => {
+      const store = new PaxonStore(citizen, { prefix })
+      store.init({ windowMs })
+      return store
+    })
+    for (const totalHits of [1, 2])
+      for (const client of ['eve', 'eve@1000', 'e'.repeat(1_100)])
+        for (const store of limiters) expect(await store.increment(client)).toMatchObject({ totalHits })
+    expect((await citizen.get('rate/eve@900000')).ttlMs).toBeGreaterThan(800_000)
   }),
 )
 
@@ -88,37 +97,5 @@ test(
   withStore(async (store) => {
     store.init({ windowMs: 366 * 86_400_000 })
     for (const windowMs of [367 * 86_400_000, 0, Number.NaN]) expect(() => store.init({ windowMs })).toThrow(/windowMs/)
-  }),
-)
-
-test(
-  'no hit is lost while a window shrinks',
-  withStore(async (store, citizen, island) => {
-    await citizen.increment('rate/eve', { ttlMs: 3_600_000 })
-    island.delayMs = () => 5
-    const hits = Array.from({ length: 20 }, async (_, at) => {
-      await new Promise<void>((resolve) => island.clock.after(2 * at, resolve))
-      return (await store.increment('eve')).totalHits
-    })
-    expect(await Promise.all(hits)).toEqual(Array.from({ length: 20 }, (_, at) => at + 2))
-    const { value, ttlMs } = await citizen.get('rate/eve')
-    expect([value, Number(ttlMs) <= 61_000]).toEqual(['21', true])
-  }),
-)
-
-test(
-  'a window shrinks although the hits never pause',
-  withStore(async (store, citizen, island) => {
-    await citizen.increment('rate/eve', { ttlMs: 3_600_000 })
-    island.delayMs = () => 5
-    const hits: Promise<unknown>[] = []
-    for (let at = 0; at < 500; at++) {
-      hits.push(store.increment('eve'))
-      await new Promise<void>((resolve) => island.clock.after(2, resolve))
-    }
-    const { ttlMs } = await citizen.get('rate/eve')
-    expect(ttlMs).toBeLessThanOrEqual(61_000)
-    await Promise.all(hits)
-    expect((await citizen.get('rate/eve')).value).toBe('501')
   }),
 )

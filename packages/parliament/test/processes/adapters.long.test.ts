@@ -98,7 +98,7 @@ test('a hit is taken back without creating a key or going below 0', async () => 
   expect(await store.get?.('ada')).toBeUndefined()
   await store.increment('ada')
   for (let i = 0; i < 2; i++) await store.decrement('ada')
-  expect(await citizen.get('logins/ada')).toMatchObject({ value: '0', ttlMs: expect.any(Number) })
+  expect(await citizen.get('logins/ada@60000')).toMatchObject({ value: '0', ttlMs: expect.any(Number) })
   await store.resetKey('ada')
   expect(await store.get?.('ada')).toBeUndefined()
 })
