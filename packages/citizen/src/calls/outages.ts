@@ -1,4 +1,5 @@
 import { isOutage, ParliamentError } from '@paxon/wire'
+import type { Agenda } from './agenda.ts'
 import type { Call } from './call.ts'
 
 /** A time in which the parliament did not answer, in ms of the clock. */
@@ -44,13 +45,13 @@ export class Outages {
   cause(
     since: number,
     now: number,
-    pending: readonly Call[],
+    pending: Pick<Agenda, 'oldest'>,
     obstacle: ParliamentError | null,
   ): ParliamentError | null {
     // A read that asks for a turn goes unanswered for a while in a healthy parliament too.
     const whyOf = ({ lastError, state, turn }: Call) =>
       lastError ?? obstacle ?? (state.at === 'priest' && turn === undefined ? unanswered() : null)
-    const oldest = pending.find((call) => call.needsMajority && isSilence(whyOf(call)))
+    const oldest = pending.oldest((call) => call.needsMajority && isSilence(whyOf(call)))
     if (oldest !== undefined) this.note(oldest, whyOf(oldest), now)
     const last = this.#last
     return last !== null && 2 * (last.to - Math.max(last.from, since)) >= Math.max(1, now - since) ? last.why : null
