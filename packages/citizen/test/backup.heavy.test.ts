@@ -29,7 +29,7 @@ describe('with the option followRestore, a citizen goes on with the parliament t
   test('a registration whose lease is in the backup replaces the older value there', async () => {
     const world = new World()
     const priest = (of: FakeParliament) => new FakePriest(world, 'alpha', of, { script: serving })
-    const [alpha, restored] = [priest(new FakeParliament(undefined, 4)), new FakeParliament(OTHER, 4)]
+    const [alpha, restored] = [priest(new FakeParliament()), new FakeParliament(OTHER)]
     const citizen = world.citizen({ at: alpha.url, followRestore: true })
     const registration = await world.until(citizen.register('a', 'old'))
     restored.restore(alpha.parliament)

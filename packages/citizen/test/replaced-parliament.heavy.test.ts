@@ -15,7 +15,7 @@ const GONE = { code: 'STATE_GONE', outcome: 'none' }
 function setUp(script = serving) {
   const world = new World(1)
   const priest = (name: string, of: FakeParliament) => new FakePriest(world, name, of, { script })
-  const [old, next] = [new FakeParliament(undefined, 4), new FakeParliament(OTHER, 4)]
+  const [old, next] = [new FakeParliament(), new FakeParliament(OTHER)]
   let alpha = priest('alpha', old)
   const ada = world.citizen({ at: alpha.url, followRestore: true })
   const bob = world.citizen({ at: priest('beta', next).url })

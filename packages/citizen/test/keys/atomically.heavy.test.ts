@@ -7,7 +7,7 @@ const BAD = { code: 'BAD_REQUEST', outcome: 'none' }
 
 async function setUp(delayMs = 0) {
   const world = new World(delayMs)
-  const parliament = new FakeParliament(undefined, 4)
+  const parliament = new FakeParliament()
   const alpha = new FakePriest(world, 'alpha', parliament)
   const another = (chance = () => 0) => world.citizen({ at: alpha.url, chance })
   const [citizen, other] = [another(), another()]

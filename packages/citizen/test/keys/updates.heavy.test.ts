@@ -1,4 +1,3 @@
-import { CHAINS_LEVEL } from '@paxon/law'
 import {
   errorReply,
   FakeParliament,
@@ -201,12 +200,12 @@ describe('a chain of updates', () => {
     treat: (petition: Petition, count: number, priest: FakePriest) => ReturnType<Script> | undefined,
   ) {
     const world = new World(3)
-    const parliament = new FakeParliament(undefined, CHAINS_LEVEL)
+    const parliament = new FakeParliament()
     const script: Script = (request, priest) => {
       const treated =
         request.type === 'petition' ? treat(request, priest.asked('petition').indexOf(request) + 1, priest) : undefined
       const reply = treated === undefined ? priest.answer(request) : treated
-      return reply?.type === 'welcome' ? { ...reply, attached: true, level: CHAINS_LEVEL } : reply
+      return reply?.type === 'welcome' ? { ...reply, attached: true } : reply
     }
     const alpha = new FakePriest(world, 'alpha', parliament, { script })
     return {

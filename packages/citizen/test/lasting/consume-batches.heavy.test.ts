@@ -51,22 +51,22 @@ test.each(['lock', 'cursor'])('a commit needs its %s', async (what) => {
 
 test('a decree that exceeds a transaction is split, and another instance goes on within it', async () => {
   const { island, bob, soon, consume, storeCursor, read } = await setUp()
-  await soon(bob.putAll(orders(1_000)))
+  await soon(bob.putAll(orders(1_100)))
   await storeCursor()
   const failing = consume(async (changes, tx) => {
     if ((await tx.get('done/o/0')).value !== null) throw new Error('crash')
     await countEach(changes, tx)
   })
   await island.pass(100)
-  void bob.deletePrefix('o/')
+  void bob.transact({ then: orders(1_100).map(([key]) => ({ delete: key })) })
   await expect(soon(failing)).rejects.toThrow('crash')
   const after = `${await read('c')}`
   expect(after).toMatch(/\+\d+$/)
   expect(() => bob.watch({ prefix: 'o/' }, { after })).toThrow('cursor')
   void consume(countEach, {}, bob)
   await island.pass(1_000)
-  expect((await soon(bob.page({ prefix: 'done/' }, { limit: 1_000 }))).entries.map(({ value }) => value)).toEqual(
-    Array(1_000).fill('1'),
+  expect((await soon(Array.fromAsync(bob.list({ prefix: 'done/' })))).map(({ value }) => value)).toEqual(
+    Array(1_100).fill('1'),
   )
   expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE', 'PAXON_BAD_CHANGE')
 })
@@ -232,7 +232,7 @@ describe('a batch that is too large', () => {
     await soon(bob.transact(inOneDecree(orders(1_100))))
     const ended = jest.fn()
     consume(catching(({ key }, tx) => add(tx, `done/${key}`, 1), caught)).then(ended, ended)
-    await island.pass(1_000)
+    await island.pass(10_000)
     expect((await soon(Array.fromAsync(bob.list({ prefix: 'done/' })))).map(({ value }) => value)).toEqual(
       Array(1_100).fill('1'),
     )

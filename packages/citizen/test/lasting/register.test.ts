@@ -138,7 +138,7 @@ test('it waits for room in a full store, with growing pauses', async () => {
 
 test('a value that may have been written is not reported as unwritten when an error ends the registration', async () => {
   const world = new World(1)
-  const alpha = new FakePriest(world, 'alpha', new FakeParliament(undefined, 4), { script: serving })
+  const alpha = new FakePriest(world, 'alpha', new FakeParliament(), { script: serving })
   const options = { deadlineMs: 500, onError() {} }
   const registration = await world.until(world.citizen({ at: alpha.url }).register('a', 'first', options))
   registration.done.catch(() => {})

@@ -285,13 +285,10 @@ test('undo brings back a value that is older than the history, but cannot undo t
   expect(await failure(island, planFor(first))).toEqual(said('STATE_GONE', 'none', /backup/))
 })
 
-test.each([
-  [10, 1],
-  [9, 16],
-])('at level %d, a sync of 1,000 changes and its undo each take %d decrees', async (holdLevel, count) => {
+test('a sync of 1,000 changes and its undo each take one decree', async () => {
   const island = new Island('alpha')
   new TestGod(island, island.names, null, 16)
-  void island.host('alpha').start({ holdLevel })
+  void island.host('alpha').start()
   const own = citizenOf(island, ['alpha'])
   const named = (from: number, value: string) =>
     Array.from({ length: 750 }, (_, n) => [`t/${from + n}`, value] as const)
@@ -301,13 +298,13 @@ test.each([
   const back = await settled(island, planUndo(own, { prefix: 't/' }, decrees ?? []))
   const undone = await settled(island, writePlan(own, partsOf(back)))
   expect([changes.length, undone.changes.length]).toEqual([1_000, 1_000])
-  expect([decrees, undone.decrees].map((span) => span && span.to - span.from + 1)).toEqual([count, count])
+  expect([decrees, undone.decrees].map((span) => span && span.to - span.from + 1)).toEqual([1, 1])
 })
 
-test.each([10, 9])('at level %d, a sync finds the keys that expire among many equal ones', async (holdLevel) => {
+test('a sync finds the keys that expire among many equal ones', async () => {
   const island = new Island('alpha')
   new TestGod(island, island.names, null, 16)
-  void island.host('alpha').start({ holdLevel })
+  void island.host('alpha').start()
   const own = citizenOf(island, ['alpha'])
   const input = new Map(Array.from({ length: 10_100 }, (_, n) => [`t/${n}`, 'same']))
   await settled(island, own.putAll(input))

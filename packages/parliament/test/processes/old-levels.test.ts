@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.ts'
-import { LAST, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
+import { LAST, programOf, THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 
 /** Data of a feature level at which priests no longer serve are migrated by a majority, while one priest is absent. */
 
@@ -22,7 +22,7 @@ function unpacked(archive: string, name: string) {
   return { path: join(island.folder, name), expected: all[name] ?? all }
 }
 
-/** Runs `work` at level 9 without gamma. Gamma then returns, and must come to the checksums of the others. */
+/** Runs `work` at the lowest live level without gamma. Gamma then returns, and must come to the checksums of the others. */
 async function withoutGamma(flags: readonly string[], work: () => Promise<void>): Promise<void> {
   const note = join(island.dir, 'gamma', 'STOPPED.json')
   writeFileSync(note, '{}')
@@ -68,6 +68,7 @@ const STORES = [
   ['0.5.0-data', 'level-6'],
   ['0.6.0-data', 'level-7'],
   ['0.7.0-data', 'level-8'],
+  ['0.11.0-data', 'level-9'],
 ] as const
 
 test.each(STORES)('%s: the island %s', async (archive, name) => {
@@ -83,7 +84,7 @@ test.each([STORES[0], STORES[6]])('%s: %s after refound', async (archive, name) 
   await withoutGamma([], () => expectKeys(expected.keys))
 })
 
-test.each([STORES[2], STORES[7]])('%s: a backup of %s', async (archive, name) => {
+test.each([STORES[2], STORES[8]])('%s: a backup of %s', async (archive, name) => {
   const { path, expected } = unpacked(archive, `${name}.backup`)
   expect(await run('restore', path, '--dir', island.dir)).toMatchObject({ code: 0 })
   await withoutGamma([], () => expectKeys(expected.keys))
@@ -103,10 +104,10 @@ test.each([
   })
 })
 
-test('a law that the last release has paused at level 8 stays paused, and can be resumed', async () => {
+test('a law that the last release has paused at level 9 stays paused, and can be resumed', async () => {
   const law = ['--law', join(ROOT, 'testing/releases/accounts-law.js')]
   island.release = LAST.release
-  await island.start(...law, '--hold-level', '8')
+  await island.start(...law, '--hold-level', '9')
   await island.json('call', 'add', 'ada', '5')
   await island.citizen().pauseLaw()
   // An orderly stop would replace the pause by one that ends at the next start.
@@ -119,29 +120,49 @@ test('a law that the last release has paused at level 8 stays paused, and can be
   })
 })
 
-test('beside a president of the last release that holds level 8, a priest serves nothing until it rises', async () => {
-  await island.remove()
-  island = new Cluster({ release: LAST.release })
-  await island.init()
-  for (const name of ['alpha', 'beta', 'gamma']) island.startPriest(name, { flags: ['--hold-level', '8'] })
-  await island.found()
-  const president = await island.president()
-  const [upgraded = '', other = ''] = island.names.filter((name) => name !== president)
-  await island.citizen(president).put('colour', 'green')
-  await island.stopPriest(upgraded)
-  island.startPriest(upgraded, { release: THIS_BUILD })
-  await island.catchesUp(upgraded)
-  const read = (deadlineMs?: number) => island.citizen(upgraded).get('colour', { deadlineMs })
-  await expect(read(500)).rejects.toMatchObject({ code: 'BEHIND', message: expect.stringMatching(/level 8.*UPGRADES/) })
-  for (const name of [other, president]) {
-    await island.stopPriest(name)
-    island.startPriest(name)
-    await island.catchesUp(name)
-  }
-  expect((await read()).value).toBe('green')
+describe('a parliament of the last release that holds level 9', () => {
+  const HELD = { flags: ['--hold-level', '9'] }
+
+  beforeEach(async () => {
+    await island.remove()
+    island = new Cluster({ release: LAST.release })
+    await island.init()
+    for (const name of island.names) island.startPriest(name, HELD)
+    await island.found()
+  })
+
+  test('serves a new client only its status and a backup, and the client says what to do', async () => {
+    await island.president()
+    const refusal = { code: 'BEHIND', outcome: 'none', message: expect.stringMatching(/level 9.*hold-level.*UPGRADES/) }
+    await expect(island.citizen().put('colour', 'green', { deadlineMs: 1_000 })).rejects.toMatchObject(refusal)
+    await island.json('status')
+    expect(await island.json('health')).toMatchObject({ text: expect.stringMatching(/level is 9/) })
+    await island.json('backup', join(island.folder, 'held.backup'))
+  })
+
+  test('keeps its level beside a majority of new priests, until its last priest has left', async () => {
+    for (const name of ['beta', 'gamma']) {
+      await island.stopPriest(name)
+      island.startPriest(name, { release: THIS_BUILD, flags: [] })
+      await island.becomes(name, 'follows', ({ president, role }) => president !== null && role === 'legislator')
+    }
+    await island.all('follow alpha', ({ president, level }) => president === 'alpha' && level === 9)
+    const earlier = island.launch([
+      process.execPath,
+      programOf(LAST.release),
+      'put',
+      'colour',
+      'green',
+      ...island.target,
+    ])
+    expect(await earlier.ended).toMatchObject({ code: 0 })
+    expect(readFileSync(join(island.dir, 'gamma.log'), 'utf8')).toMatch(/"does not stand".*hold-level/)
+    await island.stopPriest('alpha')
+    expect((await island.citizen().get('colour')).value).toBe('green')
+  })
 })
 
-test('--hold-level below 9 is refused, with the way forward', async () => {
-  const refusal = { error: { code: 'USAGE', message: expect.stringMatching(/hold-level.* 9 .*UPGRADES/) } }
-  expect(await island.run('up', '--hold-level', '8')).toMatchObject({ code: 2, said: [refusal] })
+test('--hold-level below 10 is refused, with the way forward', async () => {
+  const refusal = { error: { code: 'USAGE', message: expect.stringMatching(/hold-level.* 10 .*UPGRADES/) } }
+  expect(await island.run('up', '--hold-level', '9')).toMatchObject({ code: 2, said: [refusal] })
 })
