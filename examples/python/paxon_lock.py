@@ -1,7 +1,7 @@
 """A distributed lock over HTTP, using only the standard library. docs/reference/HTTP.md explains the rules."""
 
+import collections
 import contextlib
-import functools
 import http.client
 import json
 import math
@@ -17,10 +17,45 @@ import urllib.request
 import uuid
 
 
-@functools.lru_cache(None)
-def _opener_without_proxy():
-    """Builds the opener on first use, since it reads SSL_CERT_FILE, which a program may set after its imports."""
-    return urllib.request.build_opener(urllib.request.ProxyHandler({}))
+# All Locks of a process share these, since a program may make a new Lock for each use.
+_idle_connections = {}  # By process id and URL: a forked child must not use its parent's connections.
+_learnt_urls = {}  # By the given URLs: when to ask again, and the addresses that a priest has named.
+
+
+def _send(url, path, body, headers, timeout):
+    """Sends a request over a connection that is kept for the next one. Returns the response and its body."""
+    idle = _idle_connections.setdefault((os.getpid(), url), collections.deque(maxlen=8))
+    parts = urllib.parse.urlsplit(url)
+    while True:
+        try:
+            connection, is_kept = idle.pop(), True
+            connection.sock.settimeout(timeout)
+        except IndexError:
+            kind = {"http": http.client.HTTPConnection, "https": http.client.HTTPSConnection}[parts.scheme]
+            connection, is_kept = kind(parts.netloc, timeout=timeout), False
+        try:
+            connection.request("POST" if body else "GET", parts.path.rstrip("/") + path, body, headers)
+            response = connection.getresponse()
+            content = response.read()
+        except BaseException as error:
+            connection.close()
+            # A priest closes idle connections. Each request of a Lock is safe to repeat.
+            if is_kept and isinstance(error, (ConnectionError, ssl.SSLError)):
+                continue
+            raise
+        if connection.sock:
+            idle.append(connection)
+        return response, content
+
+
+def _send_by_proxy(url, path, body, headers, timeout):
+    """Like _send, through the proxies of the environment. It keeps no connection."""
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(url + path, body, headers), timeout=timeout)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response, response.read()
 
 
 class Refused(Exception):
@@ -36,15 +71,18 @@ class Refused(Exception):
 
 
 class Unavailable(Exception):
-    """No priest could answer. The message has the reason for each."""
+    """No priest could serve the request for now. The message has the reason for each.
 
-    def __init__(self, message, retry_after=0, is_untrusted=False):
+    `code` and `reason` are those of a priest's error, such as OVERLOADED and account-limit, or None if none answered.
+    """
+
+    def __init__(self, message, retry_after=0, is_untrusted=False, code=None, reason=None):
         super().__init__(message)
-        self.retry_after, self.is_untrusted = retry_after, is_untrusted
+        self.retry_after, self.is_untrusted, self.code, self.reason = retry_after, is_untrusted, code, reason
 
 
 class LockLost(Exception):
-    """The lock was not renewed in time or was taken away, so somebody else may hold it."""
+    """The lock was not renewed in time or was taken away, so somebody else may hold it. __cause__ says why."""
 
 
 class _Turn:
@@ -84,6 +122,7 @@ class _Grant:
     def __init__(self, lease, token, valid_until):
         self.lease, self.token, self.valid_until = lease, token, valid_until
         self.done, self.turn, self.pid = threading.Event(), None, os.getpid()
+        self.failure = None  # Why the latest renewal has failed.
 
 
 class Lock:
@@ -92,8 +131,8 @@ class Lock:
     Call lock.check() before each step of the work, and send lock.token along with what you write elsewhere.
     Threads may share a Lock, and then get it in order of arrival. It is not reentrant.
 
-    urls is one address or a list of them. Requests carry the bearer token, so they go through the proxies of the
-    environment (http_proxy, https_proxy) only with use_proxy=True.
+    urls is one address or a list of them. The Lock also learns those of the other priests. Requests carry the bearer
+    token, so they go through the proxies of the environment (http_proxy, https_proxy) only with use_proxy=True.
     """
 
     # Seconds after which the next priest is asked, at most. A repeated request keeps its place in the lock's queue.
@@ -102,9 +141,12 @@ class Lock:
     pause = 0.5
     # How long a release is retried. If it fails, others have to wait until the TTL runs out.
     release_timeout = 10.0
+    # How often the addresses of the priests are asked for, so that a program outlives the replacement of machines.
+    learn_every = 60.0
 
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None, use_proxy=False):
         self.urls = [urls] if isinstance(urls, str) else list(urls)
+        self._given = tuple(self.urls)
         self.name, self.ttl, self.wait = name, ttl, wait
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
         self.headers["User-Agent"] = urllib.parse.quote(os.fsencode(os.path.basename(sys.argv[0]))) or "python"
@@ -143,11 +185,11 @@ class Lock:
 
     def check(self):
         grant = self._grant
-        if grant is None or grant.done.is_set():
+        if grant is None:
             raise LockLost(self.name)
-        if time.monotonic() >= grant.valid_until:
+        if grant.done.is_set() or time.monotonic() >= grant.valid_until:
             grant.done.set()
-            raise LockLost(self.name)
+            raise LockLost(self.name) from grant.failure
 
     def _wait_for_grant(self, end):
         while True:
@@ -168,7 +210,8 @@ class Lock:
             wait = max(0, min(end - time.monotonic(), 60))
             return {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": math.ceil(wait * 1000)}
 
-        sent_at, held = self._at_any(lambda url: self._post(url, "lock", wish(), key))
+        self._learn()
+        sent_at, held = self._at_any(lambda url: self._ask(url, "lock", wish(), key))
         grant = _Grant(held["lease"], held["token"], sent_at + held["validMs"] / 1000)
         # The validity counts from when the request was sent, so little of it may be left after a slow answer.
         if grant.valid_until - time.monotonic() < self.ttl / 2:
@@ -186,15 +229,32 @@ class Lock:
         while not grant.done.wait(pause):
             try:
                 self._renew(grant)
-                pause = self.ttl / 4
-            except Unavailable:
+                renewed_at, grant.failure = time.monotonic(), None
+                self._learn()
+                pause = max(0, renewed_at + self.ttl / 4 - time.monotonic())
+            except Unavailable as failure:
+                grant.failure = failure
                 pause = min(self.pause, self.ttl / 4)  # The next renewal may still come in time.
-            except Refused:
+            except Refused as refusal:
+                grant.failure = refusal
                 grant.done.set()
 
     def _renew(self, grant):
         sent_at, _ = self._call("renew", {"lease": grant.lease, "token": grant.token})
         grant.valid_until = sent_at + 0.8 * self.ttl
+
+    def _learn(self):
+        """Adds the addresses of the present priests to the given ones, and drops those of removed priests."""
+        due, learnt = _learnt_urls.get(self._given, (-math.inf, []))
+        if time.monotonic() >= due:
+            _learnt_urls[self._given] = time.monotonic() + self.learn_every, learnt
+            with contextlib.suppress(Refused, Unavailable):
+                _, answer = self._call("priests", None)
+                # The bearer token must not leave TLS.
+                scheme = "https:" if any(url.startswith("https:") for url in self._given) else "http"
+                learnt = [each["url"] for each in answer["priests"] if each["url"].startswith(scheme)]
+                _learnt_urls[self._given] = time.monotonic() + self.learn_every, learnt
+        self.urls = [url for url in dict.fromkeys([*self.urls, *learnt]) if url in self._given or url in learnt]
 
     def _until(self, end, attempt):
         """Repeats an attempt while no priest answers, a last time after `end`. Wrong certificates end it at once."""
@@ -210,7 +270,7 @@ class Lock:
                 time.sleep(max(0, min(again, end) - now))
 
     def _call(self, route, arguments):
-        return self._at_any(lambda url: self._post(url, route, arguments))
+        return self._at_any(lambda url: self._ask(url, route, arguments))
 
     def _at_any(self, ask):
         """Tries each priest in turn. A priest that fails moves to the end of the list for later calls."""
@@ -221,33 +281,37 @@ class Lock:
             except Unavailable as failure:
                 failures.append(failure)
                 self.urls = urls[at:] + urls[:at]
+        refusal = max(failures, key=lambda failure: (failure.code is not None, failure.retry_after), default=None)
+        code, reason = (refusal.code, refusal.reason) if refusal else (None, None)
         raise Unavailable(
-            "No priest answered. " + "; ".join(map(str, failures)),
+            (f"A priest answered {code}. " if code else "No priest answered. ") + "; ".join(map(str, failures)),
             max((failure.retry_after for failure in failures), default=0),
             all(failure.is_untrusted for failure in failures),
+            code,
+            reason,
         )
 
-    def _post(self, url, route, arguments, key=None):
-        """Returns when the request was sent, and its answer."""
+    def _ask(self, url, route, arguments, key=None):
+        """Returns when the request was sent, and its answer. Without arguments, it is a GET."""
         timeout, headers = min(self.ttl / 4, self.request_timeout), self.headers
         if key:  # Taking a lock needs several round trips between the priests, however short the TTL is.
             timeout, headers = max(timeout, 1), {**headers, "Idempotency-Key": key}
         # With a deadline below our timeout, the priest reports why a request failed, such as an account's rate limit.
-        body = json.dumps({**arguments, "deadlineMs": int(800 * timeout)})
-        request = urllib.request.Request(f"{url}/v1/{route}", body.encode(), headers)
-        send = urllib.request.urlopen if self.use_proxy else _opener_without_proxy().open
-        sent_at = time.monotonic()
+        body = arguments and json.dumps({**arguments, "deadlineMs": int(800 * timeout)}).encode()
+        send, sent_at = _send_by_proxy if self.use_proxy else _send, time.monotonic()
         try:
-            with send(request, timeout=timeout) as answer:
-                return sent_at, json.load(answer)
-        except urllib.error.HTTPError as answer:
-            error = {"code": None, "message": str(answer)}  # A proxy sends no JSON.
-            with contextlib.suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
-                error = {**error, **json.load(answer)["error"]}
-            if answer.code < 500:
-                raise Refused(error) from None
-            seconds = answer.headers.get("Retry-After", "")
-            raise Unavailable(f"{url}: {error['message']}", int(seconds) if seconds.isdecimal() else 0) from None
+            response, content = send(url, f"/v1/{route}", body, headers, timeout)
         except (OSError, http.client.HTTPException) as error:
-            is_untrusted = isinstance(getattr(error, "reason", None), ssl.SSLCertVerificationError)
+            cause = error.reason if isinstance(error, urllib.error.URLError) else error
+            is_untrusted = isinstance(cause, ssl.SSLCertVerificationError)
             raise Unavailable(f"{url}: {error}", is_untrusted=is_untrusted) from None
+        error = {"code": None, "message": f"HTTP {response.status} {response.reason}"}  # A proxy sends no JSON.
+        with contextlib.suppress(ValueError, LookupError, TypeError):
+            if response.status == 200:
+                return sent_at, json.loads(content)
+            error = {**error, **json.loads(content)["error"]}
+        if 300 <= response.status < 500:
+            raise Refused(error)
+        seconds = response.headers.get("Retry-After", "")
+        retry_after = int(seconds) if seconds.isdecimal() else 0
+        raise Unavailable(f"{url}: {error['message']}", retry_after, code=error["code"], reason=error.get("reason"))

@@ -1,6 +1,7 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { order } from '../../../../examples/inventory/order.js'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { blockOf, run } from '../../../../testing/citizen/manual.ts'
 import { Island } from '../../../../testing/priest/island.ts'
 
 /** What the examples are made of, when something fails. The programs themselves run in checks/installed.test.ts. */
@@ -21,4 +22,12 @@ test('examples/inventory: two shops sell each piece once', async () => {
   expect(sold.filter((isSold) => isSold)).toHaveLength(5)
   expect(await settled(island, ada.get('stock/lamp'))).toMatchObject({ value: '0' })
   expect((await settled(island, ada.page({ prefix: 'orders/' }))).entries).toHaveLength(5)
+})
+
+test('the recipe for a stock sells no more than there is, also if a product is on two lines', async () => {
+  const { island, ada } = await setUp()
+  const log = jest.fn()
+  await settled(island, run(blockOf('TASKS', 'A quota or a stock'), { citizen: ada, console: { log } }))
+  expect(log.mock.calls.flat()).toEqual([true, false, true])
+  expect((await settled(island, ada.get('stock/olives'))).value).toBe('0')
 })

@@ -1,7 +1,7 @@
 import { execFile, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, type Server, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
@@ -27,12 +27,17 @@ let island: HttpIsland
 let proxy: Server | undefined
 let name = 'a&b +ü'
 let asked: { route: string; agent: string | undefined; key: string; at: number }[]
+/** What the first requests for the addresses of the priests get. */
+let named: { url: string }[][]
+const sockets = new Set<Socket>()
 beforeAll(async () => {
   island = await HttpIsland.start()
 })
 beforeEach(() => {
   name += '!'
   asked = []
+  named = []
+  sockets.clear()
 })
 afterEach(() => proxy?.close().closeAllConnections())
 afterAll(() => island.stop())
@@ -43,6 +48,8 @@ async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = '
     const { url = '', method = '', headers } = request
     // A request to a forward proxy has a whole URL in place of a path.
     const route = url.startsWith('http:') ? 'proxied' : url.replace(/^\/v1\/|\?.*/g, '')
+    sockets.add(request.socket)
+    if (url.endsWith('/v1/priests')) return void response.end(JSON.stringify({ priests: named.shift() ?? [] }))
     const body = await text(request)
     const key = `${headers['idempotency-key'] ?? ''}`
     asked.push({ route, agent: headers['user-agent'], key, at: performance.now() })
@@ -66,6 +73,7 @@ async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = '
 }
 
 const breakOff: Fault = (response) => response.destroy()
+const pass: Fault = async (response, forward) => response.end(await (await forward()).text())
 const loseGrant: Fault = (response, forward) => forward().then(() => response.destroy())
 const status = () => island.call('lockStatus', { name })
 const requestsOf = (wanted: string) => asked.filter(({ route }) => route === wanted)
@@ -298,7 +306,8 @@ shared.wait = 0
 assert type(error_of(shared.__enter__)).__name__ == "Unavailable"
 shared.wait = 15
 with shared: pass`
-    await runJob({ lock: [breakOff] }, 15, job)
+    // The first break is that of a kept connection, after which the request is repeated.
+    await runJob({ lock: [breakOff, breakOff] }, 15, job)
   })
 
   test('a copy of a Lock and a forked child have turns of their own', async () => {
@@ -347,12 +356,44 @@ with lock() as held:
     expect(requestsOf('end')).toHaveLength(1)
   })
 
-  test('a Lock builds no opener before its first request, since that reads SSL_CERT_FILE', async () => {
+  test('the Locks of a process share one connection, and replace it once it is closed', async () => {
+    const answerAndClose: Fault = async (response, forward) => {
+      const { socket } = response
+      response.end(await (await forward()).text(), () => socket?.destroy())
+    }
+    const job = 'for _ in range(3):\n    with lock(): pass'
+    await runJob({}, 0, job)
+    expect(sockets.size).toBe(1)
+    proxy?.close()
+    await runJob({ end: [answerAndClose] }, 0, job)
+    expect([sockets.size, requestsOf('lock').length]).toEqual([3, 6])
+  })
+
+  test('a job goes on at a priest that it has learnt of, and forgets a removed one', async () => {
+    const priest = { url: island.url }
+    named = [[{ url: 'http://127.0.0.1:1' }, priest], [priest]]
     const job = `
-import importlib, paxon_lock, urllib.request
-urllib.request.build_opener = None
-importlib.reload(paxon_lock).Lock(sys.argv[1], "unused")`
-    await runJob({}, 15, job)
+with lock(): pass
+with lock() as second: assert len(second.urls) == 3, second.urls
+import paxon_lock
+paxon_lock._learnt_urls[(sys.argv[1],)] = (0, second.urls)
+with lock() as third: assert sorted(third.urls) == sorted([sys.argv[1], "${island.url}"]), third.urls`
+    await runJob({ lock: [pass, ...Array(9).fill(breakOff)] }, 0, job)
+    expect(await status()).toMatchObject({ holders: [], waiting: [] })
+  })
+
+  test('a job is told of the refusal that kept it from the lock, or that lost it', async () => {
+    const refuse =
+      (status: number, code: string, reason?: string): Fault =>
+      (response) =>
+        response.writeHead(status).end(JSON.stringify({ error: { code, reason, message: 'not now' } }))
+    const job = `
+error = error_of(lock().__enter__)
+assert (error.code, error.reason) == ("OVERLOADED", "account-limit") and "No priest" not in str(error), error
+held = lock(ttl=2).__enter__()
+held._grant.done.wait()
+assert error_of(held.check).__cause__.code == "WRONG_SECRET"`
+    await runJob({ lock: [refuse(503, 'OVERLOADED', 'account-limit')], renew: [refuse(401, 'WRONG_SECRET')] }, 0, job)
   })
 
   test('the proxy of the environment gets a request only if the job asks for that', async () => {

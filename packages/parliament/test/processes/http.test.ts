@@ -64,6 +64,17 @@ testWith('curl', 'each example of docs/reference/HTTP.md prints what the page sa
   for (const example of EXAMPLES) if (!needsSecret(example)) await expectAsPromised(example)
 })
 
+testWith('curl', 'the line with an Idempotency-Key passes a dead priest, and fails if all are dead', async () => {
+  island = new Cluster({ mode: 'up' })
+  await island.start('--no-restart')
+  const example = EXAMPLES.find((each) => each.includes('Idempotency-Key: order')) ?? ''
+  await island.signal('alpha', 'SIGKILL')
+  await expectAsPromised(example)
+  expect((await island.citizen('beta').get('orders')).value).toBe('1')
+  await island.stop()
+  await expect(expectAsPromised(example)).rejects.toThrow(/"code": 7/)
+})
+
 testWith('curl', 'the token that `parliament token` prints lets curl in', async () => {
   await raiseWithSecret('--priests', '1')
   await expectAsPromised(EXAMPLES.find(needsSecret) ?? 'false')
