@@ -321,7 +321,7 @@ describe('a call stops at the switch if the former parliament has answered one o
   })
 
   test("freeLock, which would free another client's lock", async () => {
-    const { world, ada, replace, inBoth, isHeld } = refusing(has('"free"'))
+    const { world, ada, replace, inBoth, isHeld } = refusing(has('"freeToken"'))
     const [{ token }] = await inBoth((citizen) => citizen.acquire('job'))
     const freeing = ada.freeLock('job', { token }).catch((error) => error)
     await world.pass(100)

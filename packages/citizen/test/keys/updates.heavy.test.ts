@@ -216,7 +216,7 @@ describe('a chain of updates', () => {
       other: world.citizen({ at: alpha.url }),
     }
   }
-  const isChained = ({ body }: Petition) => Buffer.from(body).includes('transact3')
+  const isChained = ({ body }: Petition) => Buffer.from(body).includes('"after"')
   const valuesOf = async (updates: readonly Promise<{ value: string | null }>[]) =>
     (await Promise.all(updates)).map(({ value }) => value)
 
