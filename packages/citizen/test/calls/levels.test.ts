@@ -1,24 +1,17 @@
 import type { Citizen } from '@paxon/citizen'
-import { FIRST_LEVEL, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
+import { LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
 import { FakeParliament, FakePriest } from '../../../../testing/citizen/fake-priest.ts'
 import { World } from '../../../../testing/citizen/world.ts'
 import { Island } from '../../../../testing/priest/island.ts'
-import { Store } from '../../../priest/src/store/store.ts'
 
 /** Calls that need a higher feature level than the parliament has. */
 
 const ALL = ['alpha', 'beta', 'gamma']
 const OLD = { latestLevel: LATEST_LEVEL - 1 }
 
-// The key `new` stands for whatever the latest level has added.
-beforeAll(() => {
-  jest
-    .spyOn(Store.prototype, 'levelOf')
-    .mockImplementation((_, body) => (Buffer.from(body).includes('"new"') ? LATEST_LEVEL : FIRST_LEVEL))
-})
-
-const needingLevel = (citizen: Citizen) => [citizen.put('new', ''), citizen.get('new')]
+const NEW = { ifRanges: [{ prefix: 'a/', count: 0, newest: 0 }], then: [] }
+const needingLevel = (citizen: Citizen) => [citizen.transact(NEW)]
 
 /** An island below the latest level, of which alpha and beta have just started with this release. */
 async function upgraded() {
@@ -46,7 +39,7 @@ test('they are refused once a priest turns out to be too old', async () => {
 
 test('at its deadline a call names the priest for which the level waits', async () => {
   const { island, citizen } = await upgraded()
-  const call = citizen.put('new', '', { deadlineMs: 2_500 })
+  const call = citizen.transact(NEW, { deadlineMs: 2_500 })
   expect(await failure(island, call)).toEqual(said('BEHIND', 'none', /gamma/))
 })
 

@@ -127,7 +127,7 @@ describe('a parliament of the last release that holds level 9', () => {
     await island.remove()
     island = new Cluster({ release: LAST.release })
     await island.init()
-    for (const name of island.names) island.startPriest(name, HELD)
+    for (const name of ['alpha', 'beta', 'gamma']) island.startPriest(name, HELD)
     await island.found()
   })
 
@@ -135,9 +135,10 @@ describe('a parliament of the last release that holds level 9', () => {
     await island.president()
     const refusal = { code: 'BEHIND', outcome: 'none', message: expect.stringMatching(/level 9.*hold-level.*UPGRADES/) }
     await expect(island.citizen().put('colour', 'green', { deadlineMs: 1_000 })).rejects.toMatchObject(refusal)
+    island.release = THIS_BUILD
     await island.json('status')
     expect(await island.json('health')).toMatchObject({ text: expect.stringMatching(/level is 9/) })
-    await island.json('backup', join(island.folder, 'held.backup'))
+    await island.json('backup', '--to', join(island.folder, 'held.backup'))
   })
 
   test('keeps its level beside a majority of new priests, until its last priest has left', async () => {
