@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, LATEST_LEVEL, LIVE_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL, LATEST_LEVEL } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
 import type { Eras } from '../premises.ts'
 
@@ -43,14 +43,10 @@ export class LastSeen {
   }
 
   /** Records a priest's welcome. Any law but the built-in one, even a subclass of it, is at best a store of level 1. */
-  welcomed({
-    attached,
-    level = LIVE_LEVEL,
-  }: {
-    readonly attached?: true | undefined
-    readonly level?: number | undefined
-  }): void {
-    this.#storeLevel = Math.max(this.#storeLevel ?? FIRST_LEVEL, attached ? level : FIRST_LEVEL)
+  welcomed({ attached, level }: { readonly attached?: true | undefined; readonly level?: number | undefined }): void {
+    // A priest with an empty disk announces no level until it has met the others.
+    const reported = attached ? level : FIRST_LEVEL
+    if (reported !== undefined) this.#storeLevel = Math.max(this.#storeLevel ?? FIRST_LEVEL, reported)
   }
 
   get eras(): Eras {
