@@ -67,6 +67,7 @@ export const LOADS = {
   'put-1': { title: 'puts, 1 in flight', beside: WRITERS, inFlight: 1 },
   'put-64': { title: 'puts, 64 in flight', beside: WRITERS, inFlight: 64 },
   'put-256': { title: 'puts, 256 in flight', beside: WRITERS, inFlight: 256 },
+  'one-key': { title: 'puts of one key, 64 in flight', beside: [], inFlight: 64, ...puts({ ...SMALL, count: 1 }) },
   letters: { title: 'puts of 200 letters', beside: [], inFlight: 64, ...puts(lettersFor(SMALL)) },
   'put-clients': { title: 'puts by 256 clients, one each', beside: ['etcd'], clients: 256, inFlight: 1 },
   cas: { title: '`cas`, 64 in flight', beside: [], inFlight: 64, operationOf: swaps },

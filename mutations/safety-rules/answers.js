@@ -63,6 +63,25 @@ export const ANSWERS = [
     test: ['packages/citizen/test/calls/uncertain-writes.heavy.test.ts', 'no read is contradicted'],
   },
   {
+    name: 'write-overtakes',
+    edit: ['packages/law/src/executor/law-executor.ts', '!session.isPast(seq)', 'seq < 0'],
+    test: ['packages/citizen/test/calls/write-order.heavy.test.ts', 'overtakes no put'],
+  },
+  {
+    name: 'order-ends-at-void',
+    edit: [
+      'packages/law/src/executor/sessions.ts',
+      'this.decreeOf(seq) !== undefined',
+      'this.answers.get(seq) !== undefined',
+    ],
+    test: ['packages/law/test/executor/write-order.test.ts', 'but a void one does'],
+  },
+  {
+    name: 'order-across-sessions',
+    edit: ['packages/citizen/src/calls/write-order.ts', 'id?.session === session &&', 'id !== null &&'],
+    test: ['packages/citizen/test/calls/write-order.heavy.test.ts', 'enters the next session'],
+  },
+  {
     name: 'void-number-applied',
     edit: ['packages/law/src/executor/law-executor.ts', 'voidedIn(petition.body)', '[]'],
     test: ['packages/law/test/executor/voiding.test.ts', 'a void number is never applied'],

@@ -110,7 +110,14 @@ export class FakeParliament {
     const envelope =
       request.type === 'session'
         ? encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 })
-        : encodeEnvelope({ ...request, kind: 'decree', time: 0 })
+        : encodeEnvelope({
+            kind: 'decree',
+            session: request.session,
+            seq: request.seq,
+            acked: request.acked,
+            time: 0,
+            body: request.body,
+          })
     const ruling = this.#book.apply(this.number + 1, envelope)
     const { id } = request
     switch (ruling.kind) {

@@ -124,7 +124,7 @@ class Field {
     if (schema instanceof z.ZodNumber) {
       const [min, max] = [schema.minValue ?? 0, schema.maxValue ?? 0]
       this.read = (scanner) => (scanner.skip(label) ? scanner.number(min, max) : undefined)
-    } else if (schema instanceof z.ZodCustom)
+    } else if ((schema instanceof z.ZodOptional ? schema.unwrap() : schema) instanceof z.ZodCustom)
       this.read = (scanner) => (scanner.skip(label) ? scanner.column() : undefined)
     else this.read = (scanner) => this.words.scan(scanner)
   }

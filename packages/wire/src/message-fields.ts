@@ -1,4 +1,4 @@
-import { BALLOT_BYTES_MAX } from '@paxon/law'
+import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX } from '@paxon/law'
 import {
   type AskAnswer,
   addDecree,
@@ -147,7 +147,11 @@ export function decreesIn(
   from: number,
   bytes: BodySplitter,
 ): Decree[] | undefined {
-  if (!isColumn(lengths, DECREE_BYTES_MAX + BALLOT_BYTES_MAX, RUN_MAX) || !isWhole(olive) || olive > RUN_MAX)
+  if (
+    !isColumn(lengths, DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX, RUN_MAX) ||
+    !isWhole(olive) ||
+    olive > RUN_MAX
+  )
     return undefined
   const count = lengths.length + olive
   bytes.count(count)

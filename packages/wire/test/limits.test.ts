@@ -1,4 +1,4 @@
-import { BALLOT_BYTES_MAX } from '@paxon/law'
+import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX, EARLIER_MAX } from '@paxon/law'
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
 import { joined } from '../../../testing/wire/arbitraries.ts'
 import { helloOf, messageOf } from '../../../testing/wire/builders.ts'
@@ -79,8 +79,8 @@ test('RUN_MAX: all runs of a frame together have at most so many decrees, counti
   expect(() => decodePeerFrame(peer(page(filled), page(olives(1))))).toThrow(BadFrame)
 })
 
-test('DECREE_BYTES_MAX: the largest decree, with a ballot, is decoded, one byte more is refused', () => {
-  const largest = DECREE_BYTES_MAX + BALLOT_BYTES_MAX
+test('DECREE_BYTES_MAX: the largest decree, with a ballot and earlier writes, is decoded, one byte more is refused', () => {
+  const largest = DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX
   expect(decodePeerFrame(peer(page([new Uint8Array(largest)]))).messages).toHaveLength(1)
   expect(() => decodePeerFrame(peer(page([new Uint8Array(largest + 1)])))).toThrow(BadFrame)
 })
@@ -119,4 +119,20 @@ test('a hello with a name or number out of range is refused', () => {
   ]) {
     expect(() => decodeHello(said(changed))).toThrow(BadFrame)
   }
+})
+
+test('EARLIER_MAX: each write of a batch keeps its own earlier writes, and one more is refused', () => {
+  const petition = { type: 'petition', session: 1, acked: 0, left: 5, body: new Uint8Array(0) } as const
+  const batch = (count: number) =>
+    [{}, { earlier: Array(count).fill(7) }, {}, { earlier: [1] }].map((more, i) => ({
+      ...petition,
+      id: i + 1,
+      seq: i + 9,
+      ...more,
+    }))
+  expect(decodeRequests(joined(encodeRequests(batch(EARLIER_MAX))))).toEqual(batch(EARLIER_MAX))
+  expect(() => decodeRequests(joined(encodeRequests(batch(EARLIER_MAX + 1))))).toThrow(BadFrame)
+  const head = { type: 'petitions', session: 1, acked: 0, left: 5, ids: [1], seqs: [9], bytes: [0] }
+  for (const earlier of [[], [2, 7], [0, 0]])
+    expect(() => decodeRequests(joined(encodeFrame([{ ...head, earlier }], [])))).toThrow(BadFrame)
 })

@@ -28,7 +28,7 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.ts'
 import type { CallOptions, InquiryOptions } from '../options.ts'
 import type { Eras } from '../premises.ts'
 import type { Times } from '../scaled-timeouts.ts'
-import type { Answer, Numbered, StateCopy } from './call.ts'
+import type { Answer, KeyWrite, Numbered, StateCopy } from './call.ts'
 
 // Encodes a citizen's calls for the key-value law, and decodes its answers.
 
@@ -38,11 +38,13 @@ import type { Answer, Numbered, StateCopy } from './call.ts'
  */
 export interface LawCalls {
   readonly clock: Clock
+  /** @param writes filled by `build`; the petition overtakes no earlier one that has given one of those keys */
   petition<T>(
     build: () => Uint8Array,
     options: CallOptions | undefined,
     read: (answer: Answer) => T,
     numbered?: Numbered,
+    writes?: readonly KeyWrite[],
   ): Promise<T>
   inquiry<T>(build: () => Uint8Array, options: InquiryOptions | undefined, read: (answer: Answer) => T): Promise<T>
   /** Returns `given`, validated, or the default deadline. For operations that make several requests. */

@@ -80,7 +80,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   const condition = { has: expectedBy(change), tellsValue: true }
   const written = await tryWrite(
     calls,
-    { key, value: { kind: 'put', text: change.to }, lifetime, condition, fence },
+    { key, value: { kind: 'put', text: change.to }, lifetime, condition, fence, keepsOrder: true },
     limitsOn(options, premisesOf(change)),
   )
   const { decree } = written

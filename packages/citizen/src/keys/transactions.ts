@@ -11,6 +11,7 @@ import {
   writesOfStep,
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
+import type { KeyWrite } from '../calls/call.ts'
 import { checkText, decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
 import { limitsOn } from '../deadline.ts'
 import { premisesOf } from '../premises.ts'
@@ -155,16 +156,19 @@ export function transact<const Then extends readonly TransactStep[], const Else 
 ): Promise<Transacted<Then, Else>> {
   let fence = NO_FENCE
   const begunAt = calls.clock.now()
+  const writes: KeyWrite[] = []
   const passing = calls.petition(
     () => {
       fence = termsOf('transact', options).fence
-      return bodyOf(given, fence)
+      return bodyOf(given, fence, writes)
     },
     withLeasesOf(given, options),
     ({ decree, body }) => {
       const { ok, results } = decode(readTransactAnswer, body, 'unknown')
       return { ok, decree, results } as unknown as Transacted<Then, Else>
     },
+    undefined,
+    writes,
   )
   if (fence === NO_FENCE) return passing
   // The law does not report which condition failed, so check whether it was the lock.
@@ -188,9 +192,14 @@ function withLeasesOf(
 
 /**
  * Validates and encodes a transaction. If it is made inside an `atomically` function, its writes are recorded there.
+ * @param writes collects what either branch writes
  * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */
-function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>, fence: Fence): Uint8Array {
+function bodyOf(
+  given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>,
+  fence: Fence,
+  writes: KeyWrite[],
+): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
   const unknown = Object.keys(given).find((name) => !LISTS.some((list) => list === name))
@@ -219,7 +228,11 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
   const writtenOtherwise = transaction.else.flatMap(writesOfStep)
   if (fence !== NO_FENCE && writtenOtherwise.length > 0)
     throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
-  for (const { name, kind } of [...transaction.then.flatMap(writesOfStep), ...writtenOtherwise]) noteWrite(name, kind)
+  for (const step of [...transaction.then, ...transaction.else])
+    for (const { name, kind } of writesOfStep(step)) {
+      noteWrite(name, kind)
+      writes.push({ kind: 'increment' in step ? 'increment' : kind, name })
+    }
   return body
 }
 

@@ -13,7 +13,7 @@ import {
   type Transaction,
   type TransactOperation,
 } from '@paxon/law'
-import type { PetitionId } from '../calls/call.ts'
+import type { KeyWrite, PetitionId } from '../calls/call.ts'
 import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/law-calls.ts'
 import type { CallOptions } from '../options.ts'
 import type { SentWrite } from './chains.ts'
@@ -29,6 +29,8 @@ export interface Write<Value extends NewValue = NewValue> {
   readonly lifetime: Lifetime
   readonly condition: Condition | null
   readonly fence: Fence
+  /** Whether `tryWrite` keeps it in order with the citizen's other writes of the key, as `passWrite` always does. */
+  readonly keepsOrder?: true
 }
 
 export type NewValue =
@@ -136,20 +138,33 @@ export function passWrite<Value extends NewValue, T>(
   resultOf: (decree: number, result: StepAnswers[Value['kind']]) => T,
 ): Promise<T> {
   let [op, fence]: [Operation['op'], Fence] = ['put', NO_FENCE]
+  const writes: KeyWrite[] = []
   const body = () => {
     const write = describe()
+    writes.push(keyWriteOf(write))
     noteWrite(write.key)
     const operation = operationOf(write)
     op = operation.op
     fence = write.fence
     return bodyOf(write, operation)
   }
-  return calls.petition(body, limits, ({ decree, body: answer }) => {
-    const written = writtenIn<Value>(op, decree, answer)
-    if (!written.ok) throw notHeldError(fence)
-    return resultOf(decree, written.result)
-  })
+  return calls.petition(
+    body,
+    limits,
+    ({ decree, body: answer }) => {
+      const written = writtenIn<Value>(op, decree, answer)
+      if (!written.ok) throw notHeldError(fence)
+      return resultOf(decree, written.result)
+    },
+    undefined,
+    writes,
+  )
 }
+
+const keyWriteOf = ({ key, value }: Write): KeyWrite => ({
+  kind: value.kind === 'increment' ? 'increment' : 'key',
+  name: key,
+})
 
 /**
  * Sends a write that may have a condition. Not `async`, which would cost an extra promise per key.
@@ -178,6 +193,7 @@ export function tryWrite(
           sent.id = id
           return operation.op === 'chained' ? bodyOf(write, operationOf(write, id)) : null
         },
+    write.keepsOrder && [keyWriteOf(write)],
   )
   if (fence === NO_FENCE || condition === null) return passing
   // The law does not report which condition failed, so check whether it was the lock.

@@ -86,3 +86,15 @@ test('a write in doubt gives no release its number, since it could pass again un
   expect(send(1)).toHaveLength(25)
   expect(writes.filter(({ petitionId }) => petitionId === null).map(({ id }) => id)).toEqual([2])
 })
+
+test('a write gives no release its number while a later write of its key names that number', () => {
+  const { add, send, refuse } = sendQueue()
+  const writes = add(1_000, 'writes')
+  for (const write of writes) write.writes = [{ kind: 'key', name: 'k' }]
+  send(0)
+  writes[996].isDoubtful = true
+  refuse(writes, LIMIT)
+  add(30, 'releases')
+  expect(send(1)).toHaveLength(27)
+  expect(writes.filter(({ petitionId }) => petitionId === null).map(({ id }) => id)).toEqual([998, 999, 1_000])
+})

@@ -327,6 +327,7 @@ const REFUSALS: ReadonlySet<DecreeOutcome['kind']> = new Set([
   'stale',
   'paused',
   'full',
+  'early',
   'out of turn',
   'unreadable',
 ])

@@ -43,6 +43,8 @@ export class KeptAnswers {
   private ackedTo = 0
   /** An upper bound on the seqs of the records. */
   private lastSeq = 0
+  /** The seq of the answer that was stored last. */
+  private lastAnswered = 0
 
   /** The seq up to which the citizen has acknowledged all answers. Never decreases. */
   get acked(): number {
@@ -71,6 +73,11 @@ export class KeptAnswers {
     return { kind: 'answered', number: readInteger(buffer, at + NUMBER_AT), bytes }
   }
 
+  /** Whether `seq` was answered last. Unlike {@link get}, this needs no search. */
+  isLastAnswered(seq: number): boolean {
+    return seq === this.lastAnswered
+  }
+
   /** Stores an answer. `seq` must be above `acked`, and must not have an answer yet. */
   set(seq: number, { number, bytes }: Answered): void {
     const length = HEAD_BYTES + bytes.length
@@ -83,6 +90,7 @@ export class KeptAnswers {
     this.buffer.set(bytes, at + HEAD_BYTES)
     this.count += 1
     if (seq > this.lastSeq) this.lastSeq = seq
+    if (number !== VOID) this.lastAnswered = seq
   }
 
   /**

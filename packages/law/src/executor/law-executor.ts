@@ -17,6 +17,7 @@ import {
   TERMS_LEVEL,
   TTL_BALLOT_LEVEL,
   VOIDING_LEVEL,
+  WRITE_ORDER_LEVEL,
 } from '../feature-level.ts'
 import { KeyValueLaw } from '../key-value/key-value-law.ts'
 import type { Law, Restoring } from '../law.ts'
@@ -78,6 +79,8 @@ export type DecreeOutcome =
   | { readonly kind: 'ended' }
   /** SESSION_FULL: the session has too many unacknowledged answers, or too large ones. Not applied. */
   | { readonly kind: 'full' }
+  /** Not applied, since it has overtaken a petition that it names as earlier. A retry can succeed. */
+  | { readonly kind: 'early' }
   /** Not applied: a retry of a petition whose answer the citizen has acknowledged, so the answer is gone. */
   | { readonly kind: 'acknowledged' }
   /** A priest's new ledger has replaced its lost one on the roll, with effect from decree `from`. */
@@ -213,6 +216,7 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   forgotten: 20,
   account: 21,
   stale: 22,
+  early: 23,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -543,6 +547,7 @@ export class LawExecutor {
     const envelope = decodeEnvelope(decree)
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     if (this.featureLevel < TTL_BALLOT_LEVEL && envelope.kind === 'decree' && envelope.ballot) return UNREADABLE
+    if (this.featureLevel < WRITE_ORDER_LEVEL && 'earlier' in envelope) return UNREADABLE
     if ('stamp' in envelope) {
       if (this.featureLevel < ACCOUNTS_LEVEL) return UNREADABLE
       if (!this.accounts.admits(envelope.stamp)) return { kind: 'stale' }
@@ -724,6 +729,7 @@ export class LawExecutor {
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
     if (this.terms.mode !== 'running') return { kind: 'paused' }
     if (session.isFullFor(petition.seq)) return FULL
+    if (petition.earlier?.some((seq) => !session.isPast(seq))) return { kind: 'early' }
     if (petition.ballot !== undefined) this.rollHistory.writeWithTtl(petition.ballot)
     const answer = this.execute(petition, number, session)
     const answered: Answered = { kind: 'answered', number, bytes: answer }

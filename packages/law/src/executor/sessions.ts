@@ -65,6 +65,14 @@ export class Session {
   }
 
   /**
+   * Whether a petition that names `seq` as earlier may be applied. It may once that one was applied, or once it and all
+   * before it are acknowledged. A void `seq` is not enough: it stood for still earlier writes, which may be open.
+   */
+  isPast(seq: number): boolean {
+    return seq <= this.answers.acked || this.answers.isLastAnswered(seq) || this.decreeOf(seq) !== undefined
+  }
+
+  /**
    * Whether petition `seq` must be refused because too many answers are kept. The oldest unacknowledged petition is
    * exempt from the byte limit. Acknowledgements are cumulative, so without its answer the citizen could never free the
    * later ones.

@@ -19,6 +19,7 @@ import { history, mirror, past, read, watchBriefly } from './reading.ts'
 import { Replay } from './replay.ts'
 import type { Job, ProgramsPlan, ServicePlan } from './services.ts'
 import { share } from './sharing.ts'
+import { stream } from './streaming.ts'
 import { CELLS, ORDERS, write } from './writing.ts'
 
 /**
@@ -136,7 +137,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     if (job === 'watch') watchBriefly(program, chance.split('briefly'))
     if (job === 'watch') return this.watch(service, chance)
     if (job === 'lead') return lead(program, chance, this.terms)
-    const others = { write, history, past, locks, runOnce, keys, share, read, contend, book }
+    const others = { write, history, past, locks, runOnce, keys, share, read, contend, book, stream }
     others[job](program, chance)
     return undefined
   }

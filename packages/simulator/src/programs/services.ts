@@ -38,7 +38,7 @@ export interface ServicePlan {
 
 export const JOBS = ['write', 'mirror', 'history', 'past', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
 /** The jobs that only drills have. */
-export const DRILL_JOBS = ['keys', 'share', 'read', 'watch', 'contend', 'book'] as const
+export const DRILL_JOBS = ['keys', 'share', 'read', 'watch', 'contend', 'book', 'stream'] as const
 export type Job = (typeof JOBS | typeof DRILL_JOBS)[number]
 
 export type Flaw = 'is slow' | 'throws' | 'catches everything' | 'writes too much' | 'ignores its signal'
