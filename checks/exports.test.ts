@@ -17,6 +17,7 @@ const OFFERED = `
   RanOnce RunOnceOptions
   Incremented IncrementOptions KeyTtl ExpireOptions WaitForOptions
   AtomicallyOptions InvalidValue JsonChange JsonKeys JsonMirror JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
+  TxListOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   ErrorReason RangeCondition
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest

@@ -483,8 +483,8 @@ export const PAST_FAULTS = [
     harm: 'wrong answer',
     edit: [
       'packages/citizen/src/json/json-keys.ts',
-      'cursors: calls.cursors',
-      'cursors: new calls.cursors.constructor()',
+      'return { calls, ask:',
+      'return { calls: { ...calls, cursors: new calls.cursors.constructor() }, ask:',
     ],
     test: ['packages/citizen/test/replaced-parliament.heavy.test.ts', 'a page of typed keys does not go on'],
   },

@@ -132,7 +132,11 @@ export const ANSWERS = [
   },
   {
     name: 'unchecked-plain-get',
-    edit: ['packages/citizen/src/keys/plain-reads.ts', 'attempt.adopt(key, seen)', 'continue'],
+    edit: [
+      'packages/citizen/src/keys/plain-reads.ts',
+      'attempt.adopt(key, { decree, version: versionOf(key) ?? null })',
+      '',
+    ],
     test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'two calls of 3.5 s both count'],
   },
   {
@@ -142,8 +146,23 @@ export const ANSWERS = [
   },
   {
     name: 'get-cached-by-first-run',
-    edit: ['packages/citizen/src/keys/plain-reads.ts', 'latest?.set(key, seen)', 'latest?.clear()'],
+    edit: ['packages/citizen/src/keys/plain-reads.ts', 'isOwn || run === this.#run', 'run === this.#run'],
     test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'takes the value from a cache'],
+  },
+  {
+    name: 'unchecked-missing-key',
+    edit: ['packages/citizen/src/keys/plain-reads.ts', '(isInRange(part, key) ? null : undefined)', 'undefined'],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'list that lacks the key'],
+  },
+  {
+    name: 'reads-end-with-a-part',
+    edit: ['packages/citizen/src/lasting/consumer.ts', ' && isPast(progress, job.begun.end)', ''],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'a cached get is checked in the second part'],
+  },
+  {
+    name: 'unchecked-tx-list',
+    edit: ['packages/citizen/src/keys/attempt.ts', 'this.ranges.map(({ condition }) => condition)', '[]'],
+    test: ['packages/citizen/test/keys/tx-list.heavy.test.ts', 'a key is added'],
   },
   {
     name: 'unknown-as-503',

@@ -97,7 +97,7 @@ export const LOCKS = [
   },
   {
     name: 'update-drops-lease',
-    edit: ['packages/citizen/src/keys/updates.ts', "if (keeps && !hasNone) return { kind: 'kept lease', hasTtl }", ''],
+    edit: ['packages/citizen/src/keys/updates.ts', "keepsLease ? { kind: 'kept lease', hasTtl } : ", ''],
     test: ['packages/citizen/test/keys/counters-and-leases.test.ts', 'lets the keys of a dead service end'],
   },
   {

@@ -52,7 +52,7 @@ export const READS = [
   },
   {
     name: 'torn-read',
-    edit: ['packages/citizen/src/keys/atomically.ts', '(version ?? decree) <= earliest', 'true'],
+    edit: ['packages/citizen/src/keys/attempt.ts', '(version ?? decree) <= earliest', 'true'],
     test: [
       'packages/citizen/test/keys/atomically.heavy.test.ts',
       'that (?:returns|%s) because of a sum that never was',

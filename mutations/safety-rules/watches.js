@@ -80,8 +80,8 @@ export const WATCHES = [
     name: 'unconditional-commit',
     edit: [
       'packages/citizen/src/lasting/cursor-transaction.ts',
-      '[...checked].map(([key, { version }]) => ({ key, version }))',
-      '[...checked].filter(([key]) => key !== order.name).map(([key, { version }]) => ({ key, version }))',
+      'transact(parts.calls, request,',
+      'transact(parts.calls, { ...request, if: request.if.filter(({ key }) => key !== order.name) },',
     ],
     test: ['packages/citizen/test/lasting/consume-once.heavy.test.ts', 'is not applied again over a later write'],
   },

@@ -313,7 +313,7 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Runs `work` as an optimistic transaction over several keys, and commits its writes atomically. If a key that it
    * read has changed by then, `work` runs again, so it should have no other side effects. Conflicting calls take turns,
-   * as with {@link update}. At most 2,048 reads and writes in total are allowed.
+   * as with {@link update}. At most 2,048 reads and writes in total are allowed; a list counts as one read.
    * @returns what `work` returned. Its reads were all true at one moment, even if the call rejects with an error that
    * `work` threw.
    * @throws ParliamentError as {@link update}; `LEASE_ENDED` if `lock` was lost; `BAD_REQUEST` for too many keys, or a
@@ -551,7 +551,7 @@ export class Citizen implements Record<StepName, unknown> {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined> {
-    return yieldingItems(this.#parts.clock, list(this.#calls, what, options))
+    return yieldingItems(this.#parts.clock, list(this.#parts, what, options))
   }
 
   /**
@@ -563,7 +563,7 @@ export class Citizen implements Record<StepName, unknown> {
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what: KeyRange, options?: PageOptions): Promise<Page>
   page(what: KeyRange, options?: PageOptions): Promise<Page> {
-    return yielding(this.#parts.clock, page(this.#calls, what, options))
+    return yielding(this.#parts.clock, page(this.#parts, what, options))
   }
 
   /**

@@ -45,7 +45,7 @@ export interface Parts {
   readonly leases: LeaseRenewer
   readonly locks: LockTaker
   readonly named: NamedCalls
-  readonly turns: KeyQueues
+  readonly keyQueues: KeyQueues
   readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
@@ -86,7 +86,7 @@ export function partsFor(given: CitizenOptions): Parts {
   lastSeen.onForgotten(() => leases.parliamentReplaced())
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const ofKeys = { turns: new KeyQueues(), onceQueues: new OnceQueues(clock) }
+  const ofKeys = { keyQueues: new KeyQueues(), onceQueues: new OnceQueues(clock) }
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 

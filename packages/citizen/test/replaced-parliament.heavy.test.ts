@@ -128,6 +128,25 @@ describe('after a restore', () => {
     expect(await world.until(sum)).toBe(100)
   })
 
+  test('atomically does not commit a plain get that it has cached from the former parliament', async () => {
+    const { world, old, next, ada, replace, valueAt } = setUp()
+    await world.until(ada.put('k', 'backed up'))
+    next.restore(old)
+    await world.until(ada.put('k', 'lost'))
+    const { reached, open, wait } = gate()
+    let cached: ReturnType<Citizen['get']> | undefined
+    const call = ada.atomically(async (tx) => {
+      cached ??= ada.get('k')
+      tx.put('k', `after ${(await cached).value}`)
+      await wait()
+    })
+    await world.until(reached)
+    await replace()
+    open()
+    expect(await failure(world, call)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+    expect(await valueAt('k')).toBe('backed up')
+  })
+
   test('a lock that was released after the backup is freed, and comes back with a higher token', async () => {
     const { world, old, next, ada, replace } = setUp()
     const first = await world.until(ada.acquire('job', { ttlMs }))

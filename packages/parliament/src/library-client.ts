@@ -98,6 +98,7 @@ export {
   type TransactRequest,
   type TransactStep,
   type Tx,
+  type TxListOptions,
   type TxPutOptions,
   type Updated,
   type UpdateOptions,

@@ -73,7 +73,7 @@ export type Stored<Value = string> =
   | { readonly value: null; readonly version: null; readonly ttlMs?: never }
 
 /** Converts a `get` answer to `Stored`. The law returns both value and version, or neither. */
-export function storedIn({ value, version, ttlMs }: GetAnswer): Stored {
+export function storedIn({ value, version, ttlMs }: Omit<GetAnswer, 'lease'>): Stored {
   if (value === null || version === null) return { value: null, version: null }
   return ttlMs === undefined ? { value, version } : { value, version, ttlMs }
 }

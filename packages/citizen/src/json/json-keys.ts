@@ -1,9 +1,9 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
-import type { Caller } from '../calls/caller.ts'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.ts'
 import { type AtomicallyOptions, atomically } from '../keys/atomically.ts'
-import { Attempt, type Tx } from '../keys/attempt.ts'
+import { Attempt, type Tx, type TxListOptions } from '../keys/attempt.ts'
+import type { ContenderParts } from '../keys/contender.ts'
 import { type ExpireOptions, expire } from '../keys/expire.ts'
 import type { WriteOptions } from '../keys/fence.ts'
 import { deleteKey, get } from '../keys/get-and-delete.ts'
@@ -30,7 +30,7 @@ import {
 import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.ts'
 import type { Deleted, Got, Put } from '../keys/results.ts'
 import { TimeBudget } from '../keys/time-budget.ts'
-import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.ts'
+import { checkChange, type Updated, type UpdateOptions, update } from '../keys/updates.ts'
 import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.ts'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.ts'
 import type { LastingOptions } from '../lasting/retry-loop.ts'
@@ -67,7 +67,7 @@ export interface JsonOptions {
 const UNCLEAR_DIGITS =
   'could be any of several stored numbers that JavaScript cannot tell apart. Store such numbers as strings.'
 
-type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
+type JsonParts = ContenderParts & RegisterParts
 
 /**
  * Typed access to the keys under one prefix, from {@link Citizen.json}. The methods match a citizen's, with keys
@@ -255,6 +255,8 @@ export class JsonKeys<Input, Output = Input> {
       throw badRequest(`tx is ${nameValue(tx)}: it must be what citizen.atomically gives to its function.`)
     return {
       get: (key) => tx.getWith(this.#whole(key), (stored) => this.#typed(this.#whole(key), stored)),
+      list: (what: KeyRange, options: TxListOptions = {}) =>
+        tx.listWith(this.#range(what), options, (entry) => this.#reader.listed([entry])),
       put: (key, value, options) => {
         const whole = this.#whole(key)
         const text = andThen(this.#codec.encode(whole, value), (encoded) => encoded.text)
@@ -316,13 +318,8 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   get #lists(): ListReader {
-    const { calls, clock, end } = this.#parts
-    return {
-      list: (...call) => end.admit(() => calls.list(...call)),
-      cursors: calls.cursors,
-      clock,
-      prefix: this.#prefix,
-    }
+    const { calls, end } = this.#parts
+    return { calls, ask: (...call) => end.admit(() => calls.list(...call)), prefix: this.#prefix }
   }
 
   #whole(key: string, name = 'key'): string {

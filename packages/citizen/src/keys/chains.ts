@@ -13,18 +13,25 @@ const UPDATES_MAX = 32
 const CHARS_MAX = 64 * 1024
 
 /** A key's state as of a decree. */
-export type KeyState = Stored & { readonly decree: number }
+export type KeyState = Stored & Basis & { readonly decree: number }
 
 /** What an update needs to know of a key in order to write it. */
 export interface Basis {
   readonly value: string | null
   readonly ttlMs?: number | undefined
+  /** The answer to a failed write has the key's value and TTL, but leaves its lease `unknown`. */
+  readonly lease?: number | 'unknown' | undefined
+}
+
+/** Returns the state of a key that a write of `decree` has given this value and lifetime. */
+export function stateAfter({ value, ttlMs, lease }: Basis, decree: number): KeyState {
+  if (value === null) return { decree, value, version: null }
+  return { decree, value, version: decree, lease, ...(ttlMs !== undefined && { ttlMs }) }
 }
 
 /** An update's write, from when it is submitted. The next update may build on it before it is answered. */
-export class SentWrite implements Basis {
-  readonly value: string
-  readonly ttlMs: number | undefined
+export class SentWrite {
+  readonly to: Basis & { readonly value: string }
   /** The write's session and sequence number; null while it is queued in the client. */
   id: PetitionId | null = null
   /** The committed state. Undefined while pending; null if the write failed or its outcome is unknown. */
@@ -32,9 +39,8 @@ export class SentWrite implements Basis {
   readonly #outcome = Promise.withResolvers<KeyState | null>()
   readonly settled = this.#outcome.promise
 
-  constructor(value: string, ttlMs: number | undefined) {
-    this.value = value
-    this.ttlMs = ttlMs
+  constructor(to: SentWrite['to']) {
+    this.to = to
   }
 
   settle(result: KeyState | null): void {
@@ -54,8 +60,8 @@ export class SentWrite implements Basis {
 /**
  * A pipeline of updates of one key. Each update starts from the previous one's value before that write is answered.
  *
- * The pipeline accepts new updates only until its first write is answered. Otherwise it could grow indefinitely, and
- * starve other clients that write the key.
+ * The pipeline accepts new updates only until its first write is answered. So a write of another client
+ * spoils only the updates of one round trip.
  */
 export class Chain<Member> {
   readonly #members: Set<Member>
@@ -72,21 +78,19 @@ export class Chain<Member> {
     this.#members = new Set([member])
     this.#first = first
     this.#last = first
-    this.#chars = first.value.length
+    this.#chars = first.to.value.length
   }
 
   has(member: Member): boolean {
     return this.#members.has(member)
   }
 
-  get hasFollowers(): boolean {
-    return this.#members.size > 1
-  }
-
   /** Whether another update may join, assuming that its value is as long as the last one. */
   get isOpen(): boolean {
     const isUnderWay = this.#first.result === undefined && this.#last.result === undefined
-    return isUnderWay && this.#working === null && this.#members.size < UPDATES_MAX && this.hasRoomFor(this.#last.value)
+    return (
+      isUnderWay && this.#working === null && this.#members.size < UPDATES_MAX && this.hasRoomFor(this.#last.to.value)
+    )
   }
 
   hasRoomFor(value: string): boolean {
@@ -113,6 +117,6 @@ export class Chain<Member> {
     this.#working = null
     if (write === null) return
     this.#last = write
-    this.#chars += write.value.length
+    this.#chars += write.to.value.length
   }
 }

@@ -1,12 +1,10 @@
 import { badRequest, nameValue, quoted } from '@paxon/wire'
-import { type Stored, storedIn } from '../calls/law-calls.ts'
-import { Contender } from './contender.ts'
-import { checkHeld, type WriteOptions } from './fence.ts'
-import { get } from './get-and-delete.ts'
-import type { QueueTicket } from './key-queues.ts'
+import type { Stored } from '../calls/law-calls.ts'
+import { type ContenderParts, untilCommitted } from './contender.ts'
+import type { WriteOptions } from './fence.ts'
 import { TimeBudget } from './time-budget.ts'
-import type { Updated, UpdateParts } from './updates.ts'
-import { tryWrite, unchanged } from './write.ts'
+import { type Updated, unwritten, updatedIn, write } from './updates.ts'
+import { unchanged } from './write.ts'
 import { termsOf } from './write-options.ts'
 
 /** Options of `expire`. */
@@ -22,55 +20,34 @@ const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { tt
  * @param check may refuse the value before it is written
  */
 export async function expire(
-  parts: UpdateParts,
+  parts: ContenderParts,
   key: string,
   options: ExpireOptions,
   check?: (stored: Stored, budget: TimeBudget) => Promise<void>,
 ): Promise<Updated> {
   if (typeof options === 'number') throw badRequest(`The options of expire are ${nameValue(options)}: ${FORM}.`)
-  const { lifetime: wanted, fence } = termsOf('expire', options)
+  const { lifetime, fence } = termsOf('expire', options)
   if (options?.ttlMs === undefined) throw badRequest(`expire has no ttlMs: ${FORM}.`)
   const budget = new TimeBudget(parts, options)
-  const read = () => budget.awaitRead(get(parts.calls, key, budget.rest()))
-  const expireIn = async (turn: QueueTicket, contender: Contender): Promise<Updated> => {
-    if (!turn.hasBegun()) {
-      // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
-      // cause. Without it, the caller would only see a timeout in the queue.
-      await read()
-      await budget.awaitTurn(turn.begun, turn)
-    }
-    // Each attempt needs a read, since only reads report the key's lease.
-    for (let got = await read(); ;) {
-      const { decree, value, version, lease } = got
-      if (value === null) {
-        await checkHeld(parts.calls, fence, budget.rest())
-        return { decree, value, version: null }
-      }
-      if (lease !== undefined)
-        throw badRequest(
-          `${quoted(key)} has the lease ${lease} and ends with that, so expire has not changed it. To take the lease away, write the key with put.`,
-        )
-      await check?.(got, budget)
-      budget.checkRetry()
-      const write = { key, value: { kind: 'put', text: value }, lifetime: wanted, fence } as const
-      const limits = contender.forWrite(budget.rest())
-      const written = await tryWrite(parts.calls, { ...write, condition: unchanged(version, false) }, limits)
-      if (written.ok) {
-        const ttl = wanted.kind === 'ttl' && { ttlMs: wanted.ttlMs }
-        const state = { decree: written.decree, ...storedIn({ value, version: written.decree, ...ttl }) }
-        turn.saw(key, state)
-        return state
-      }
-      const next = await contender.lost([key], budget)
-      got = typeof next === 'string' ? await read() : next
-    }
-  }
-  return await budget.inOneParliament((era) => {
-    const turn = parts.turns.enter([key], era)
-    const contender = new Contender(parts)
-    return expireIn(turn, contender).finally(() => {
-      contender.leave()
-      turn.leave()
-    })
+  const order = { calls: parts.calls, key, fence }
+  const state = await untilCommitted(parts, budget, [key], async (contender) => {
+    // Read before waiting behind other updates of the key. During an outage, this read fails with the real cause.
+    await contender.read(key)
+    await contender.ready()
+    const known = await contender.read(key)
+    const old = known.lease === 'unknown' ? await contender.readAnew(key) : known
+    if (old.value === null) return await unwritten(order, contender, old)
+    if (old.lease !== undefined)
+      throw badRequest(
+        `${quoted(key)} has the lease ${old.lease} and ends with that, so expire has not changed it. To take the lease away, write the key with put.`,
+      )
+    await contender.run(() => check?.(old, budget))
+    const to = { value: old.value, ttlMs: lifetime.kind === 'ttl' ? lifetime.ttlMs : undefined, lifetime }
+    const written = await write(order, contender, to, unchanged(old.version, false), null)
+    if (written !== null) return written
+    await contender.readAnew(key)
+    contender.lost([key], [key])
+    return null
   })
+  return updatedIn(state)
 }

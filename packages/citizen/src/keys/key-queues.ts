@@ -1,44 +1,13 @@
 import type { Era } from '../premises.ts'
 import { Chain, type KeyState, type SentWrite } from './chains.ts'
 
-export type { KeyState }
-
 /**
- * Every fifth queued update reads its key instead of reusing the previous update's result. The read leaves a short gap
- * in which other citizens can write the key.
+ * After this many calls, or after a chain, the next call in a queue reads its key instead of starting from the previous
+ * call's result. The read leaves a short gap for writers that have no turn, such as a loop around `cas`.
  */
-const TURNS_PER_READ = 5
+const CALLS_PER_READ = 5
 
-/** A call's place in the queues of its keys. The call's turn begins when it is first in all of them. */
-export interface QueueTicket {
-  /** Resolves when this call is first in all its queues, or has left them. */
-  readonly begun: Promise<unknown>
-  hasBegun(): boolean
-  /** Returns a key in whose queue another call is ahead of this one, or else its first key. */
-  blockedAt(): string
-  /** Whether the call should read its keys again when its turn begins. */
-  readonly readsAnew: boolean
-  /**
-   * Records a committed value of `key`, for the calls behind this one. Ignores keys that this call has not queued for.
-   */
-  saw(key: string, state: KeyState): void
-  /** Returns the latest state seen by any call in `key`'s queue. Starting from it saves a read. */
-  latest(key: string): KeyState | undefined
-  /**
-   * Lets the next queued updates start from the value of `write` before it is answered (pipelining). Does nothing
-   * unless this call is first in the queue.
-   */
-  beginChain(key: string, write: SentWrite): void
-  /**
-   * Resolves when this call may build on the unanswered write of the update ahead. Resolves with null if it reaches the
-   * front of the queue first.
-   */
-  follow(key: string): Promise<Following | null>
-  /** Leaves the queues. Safe to call at any time, and repeatedly. */
-  leave(): void
-}
-
-/** An update's place in a pipeline, in which each update builds on the unanswered write of its predecessor. */
+/** An update's place in a chain, in which each update builds on the unanswered write of its predecessor. */
 export interface Following {
   readonly predecessor: SentWrite
   hasRoomFor(value: string): boolean
@@ -46,27 +15,28 @@ export interface Following {
   handOn(write: SentWrite | null): void
 }
 
-interface QueueEntry {
+interface Place {
   readonly queue: Queue
-  readonly begun: Promise<void>
-  readonly begin: () => void
-  readsAnew: boolean
-  /** Set while the call waits to join a pipeline of updates. Called when it is admitted. */
+  /** Resolves when the place is first in its queue, or has left it. */
+  readonly front: { readonly promise: Promise<void>; resolve(): void }
+  /** Set while the call waits to join a chain. Called when it is admitted. */
   join: ((following: Following) => void) | null
 }
 
 interface Queue {
   /** In the order of the calls. */
-  readonly places: Set<QueueEntry>
-  entered: number
-  latest?: KeyState
-  /** The current pipeline of updates, whose members are at the front of `places`. Null once they have all left. */
-  chain: Chain<QueueEntry> | null
+  readonly places: Set<Place>
+  /** The newest committed state that any call in this queue has seen. */
+  latest: KeyState | undefined
+  /** How many more calls may start from `latest` before one must read. */
+  unread: number
+  /** The current chain, whose members are at the front of `places`. Null once they have all left. */
+  chain: Chain<Place> | null
 }
 
 /**
- * Makes a citizen's `update`, `expire` and `atomically` calls take turns, with one FIFO queue per key. If they ran
- * concurrently, they would all read the same version. Only one could succeed, and each of the others would waste a
+ * Runs a citizen's `update`, `expire` and `atomically` calls one after another, with one FIFO queue per key. If they
+ * ran concurrently, they would all read the same version. Only one could succeed, and each of the others would waste a
  * decree.
  */
 export class KeyQueues {
@@ -74,72 +44,119 @@ export class KeyQueues {
   readonly #queues = new WeakMap<Era, Map<string, Queue>>()
 
   /** Enters the queues of all `keys` in one step, so calls have the same order in each and cannot deadlock. */
-  enter(keys: readonly string[], parliament: Era): QueueTicket {
+  enter(keys: Iterable<string>, parliament: Era): Ticket {
     const queues = this.#queues.get(parliament) ?? new Map<string, Queue>()
     this.#queues.set(parliament, queues)
-    const places = new Map([...new Set(keys)].map((key, i) => [key, this.#placeFor(queues, key, i === 0)]))
-    const all = [...places.values()]
-    return {
-      begun: Promise.all(all.map(({ begun }) => begun)),
-      hasBegun: () => all.every(isFirst),
-      blockedAt: () => [...places].find(([, place]) => !isFirst(place))?.[0] ?? keys[0] ?? '',
-      get readsAnew() {
-        return all.some(({ readsAnew }) => readsAnew)
-      },
-      saw: (key, state) => {
-        const queue = places.get(key)?.queue
-        if (queue !== undefined && state.decree > (queue.latest?.decree ?? -1)) queue.latest = { ...state }
-      },
-      latest: (key) => places.get(key)?.queue.latest,
-      beginChain: (key, write) => {
-        const place = places.get(key)
-        if (place === undefined || !isFirst(place)) return
-        place.queue.chain = new Chain(place, write)
-        extendChain(place.queue)
-      },
-      follow: (key) =>
-        new Promise((resolve) => {
-          const place = places.get(key)
-          if (place === undefined) return resolve(null)
-          void place.begun.then(() => resolve(null))
-          place.join = resolve
-          extendChain(place.queue)
-        }),
-      leave: () => {
-        for (const [key, place] of places) this.#leave(queues, key, place)
-      },
+    return new Ticket(queues, keys)
+  }
+}
+
+/** A call's places in the queues of its keys. The call may write when it is first in all of them. */
+export class Ticket {
+  readonly #queues: Map<string, Queue>
+  readonly #places = new Map<string, Place>()
+  /** Whether another call was ahead of this one when it entered. */
+  readonly hasWaited: boolean
+
+  constructor(queues: Map<string, Queue>, keys: Iterable<string>) {
+    this.#queues = queues
+    for (const key of new Set(keys)) {
+      const queue: Queue = queues.get(key) ?? {
+        places: new Set(),
+        latest: undefined,
+        unread: CALLS_PER_READ,
+        chain: null,
+      }
+      const place = { queue, front: Promise.withResolvers<void>(), join: null }
+      queues.set(key, queue)
+      this.#places.set(key, place)
+      if (queue.places.add(place).size === 1) place.front.resolve()
+    }
+    this.hasWaited = this.mustWait
+  }
+
+  has(key: string): boolean {
+    return this.#places.has(key)
+  }
+
+  /** Whether another call is ahead of this one. */
+  get mustWait(): boolean {
+    return [...this.#places.values()].some(isBehind)
+  }
+
+  /** A key in whose queue another call is ahead of this one, or else its first key. */
+  get awaitedKey(): string {
+    const places = [...this.#places]
+    return (places.find(([, place]) => isBehind(place)) ?? places[0])?.[0] ?? ''
+  }
+
+  /** Resolves when this call is first in all its queues, or has left them. */
+  front(): Promise<unknown> {
+    return Promise.all([...this.#places.values()].map(({ front }) => front.promise))
+  }
+
+  /** Whether it is this call's duty to read its keys again. */
+  takeRead(): boolean {
+    const isDue = this.#all.some(({ unread }) => unread <= 0)
+    if (isDue) for (const queue of this.#all) queue.unread = CALLS_PER_READ
+    return isDue
+  }
+
+  latest(key: string): KeyState | undefined {
+    return this.#places.get(key)?.queue.latest
+  }
+
+  /** Hands a committed state on to the calls behind this one. Null makes the next call read the key. */
+  saw(key: string, state: KeyState | null): void {
+    const queue = this.#places.get(key)?.queue
+    if (queue === undefined) return
+    if (state === null) queue.unread = 0
+    else if (state.decree >= (queue.latest?.decree ?? 0)) queue.latest = state
+  }
+
+  /** Lets the next updates start from the value of `write` before it is answered, if this call is first. */
+  beginChain(key: string, write: SentWrite): void {
+    const place = this.#places.get(key)
+    if (place === undefined || firstOf(place.queue) !== place) return
+    place.queue.chain = new Chain(place, write)
+    extendChain(place.queue)
+  }
+
+  /** Resolves when this call may join a chain; with null if it reaches the front of the queue first. */
+  follow(key: string): Promise<Following | null> {
+    return new Promise((resolve) => {
+      const place = this.#places.get(key)
+      if (place === undefined) return resolve(null)
+      void place.front.promise.then(() => resolve(null))
+      place.join = resolve
+      extendChain(place.queue)
+    })
+  }
+
+  /** Leaves the queues. Safe to call at any time, and repeatedly. */
+  leave(): void {
+    for (const [key, place] of this.#places) {
+      const { queue } = place
+      if (!queue.places.delete(place)) continue
+      place.front.resolve()
+      queue.unread -= 1
+      const next = firstOf(queue)
+      if (next === undefined) this.#queues.delete(key)
+      if (next === undefined || !queue.chain?.has(next)) queue.chain = null
+      queue.chain?.handOn(place, null)
+      next?.front.resolve()
+      extendChain(queue)
     }
   }
 
-  #placeFor(queues: Map<string, Queue>, key: string, countsTurns: boolean): QueueEntry {
-    const queue: Queue = queues.get(key) ?? { places: new Set(), entered: 0, chain: null }
-    queues.set(key, queue)
-    const { promise: begun, resolve: begin } = Promise.withResolvers<void>()
-    queue.entered += 1
-    const place = { queue, begin, begun, readsAnew: countsTurns && queue.entered % TURNS_PER_READ === 0, join: null }
-    if (queue.places.add(place).size === 1) begin()
-    return place
-  }
-
-  #leave(queues: Map<string, Queue>, key: string, place: QueueEntry): void {
-    const { queue } = place
-    if (!queue.places.delete(place)) return
-    place.begin()
-    const next = firstOf(queue)
-    if (next === undefined) return void queues.delete(key)
-    if (queue.chain?.has(next) === false) {
-      next.readsAnew ||= queue.chain.hasFollowers
-      queue.chain = null
-    }
-    queue.chain?.handOn(place, null)
-    next.begin()
-    extendChain(queue)
+  get #all(): Queue[] {
+    return [...this.#places.values()].map(({ queue }) => queue)
   }
 }
 
 /**
- * Admits the next queued call to the key's pipeline of updates, if that call has asked to join. It never skips a call,
- * so an update cannot overtake an earlier `atomically`, which does not join pipelines.
+ * Admits the next queued call to the key's chain, if that call has asked to join. It never skips a call, so an update
+ * cannot overtake an earlier `atomically`, which does not join chains.
  */
 function extendChain(queue: Queue): void {
   const { chain, places } = queue
@@ -155,10 +172,11 @@ function extendChain(queue: Queue): void {
       },
     })
     place.join = null
+    queue.unread = 0
     return
   }
 }
 
-const firstOf = ({ places }: Queue): QueueEntry | undefined => places.values().next().value
+const firstOf = ({ places }: Queue): Place | undefined => places.values().next().value
 
-const isFirst = (place: QueueEntry): boolean => firstOf(place.queue) === place
+const isBehind = (place: Place): boolean => place.queue.places.has(place) && firstOf(place.queue) !== place

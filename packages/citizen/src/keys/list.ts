@@ -1,13 +1,13 @@
 import { attachedQuestion, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
-import type { Clock } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.ts'
+import type { Caller } from '../calls/caller.ts'
 import { checkKeys, decode, encode, type ListInquiry } from '../calls/law-calls.ts'
-import type { Cursors } from '../calls/page-cursors.ts'
 import { HELD_VIEW, LIFETIMES } from '../internal-options.ts'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.ts'
 import { restingOn } from '../premises.ts'
 import { keepingView } from './kept-view.ts'
+import { notePage } from './plain-reads.ts'
 
 /** A key with its value. */
 export interface Entry<Value = string> {
@@ -61,13 +61,13 @@ const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: 
 /** `list` also accepts `after`, for its first page. */
 const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
 
-function checkRange(what: KeyRange): void {
+export function checkRange(what: KeyRange): void {
   if (typeof what === 'string') throw badRequest(`The range of keys is ${nameValue(what)}: write it as { prefix: … }.`)
   const last = longestKeyBefore(what?.from)
   checkKeys('the range of keys', last === null ? what : { ...what, from: last }, ['prefix', 'from', 'to'])
 }
 
-function checkListOptions(call: string, options: PageOptions, names: OptionNames): void {
+export function checkListOptions(call: string, options: PageOptions, names: OptionNames): void {
   checkCall(call, options, names)
   const { values, limit, level } = options
   if (values !== undefined && typeof values !== 'boolean')
@@ -79,17 +79,21 @@ function checkListOptions(call: string, options: PageOptions, names: OptionNames
 }
 
 /** Checks the arguments and reads one page. Errors reject the promise. */
-export async function page(
-  { list: ask, cursors }: ListReader,
-  what: KeyRange,
-  options: PageOptions = {},
-): Promise<Page> {
+export async function page(reader: ListReader, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
   checkListOptions('page', options, OF_PAGE)
+  const { cursors } = reader.calls
   const premise = cursors.premiseOf(options.after)
-  const found = await readPage(ask, what, restingOn(options, [premise]))
+  const found = await plainPage(reader, what, restingOn(options, [premise]))
   if (found.next !== null) cursors.add(found.next, premise)
   return found
+}
+
+/** Reads one page for a program, which may be doing so within the function of a transaction. */
+function plainPage(reader: ListReader, what: KeyRange, options: PageOptions): Promise<Page> {
+  const from = options.after === undefined ? what.from : `${placeFrom(options.after).key}\0`
+  const paging = readPage(reader.ask ?? reader.calls.list, what, options)
+  return notePage(reader, { ...what, from }, options.limit, paging)
 }
 
 /** Reads one page without checking the arguments. @param room the maximum bytes of a later page */
@@ -156,9 +160,9 @@ function placeFrom(next: unknown): StateCopy & { readonly key: string } {
 }
 
 export interface ListReader {
-  readonly list: ListInquiry
-  readonly cursors: Cursors
-  readonly clock: Clock
+  readonly calls: Caller
+  /** Replaces `calls.list`. */
+  readonly ask?: ListInquiry
   /** For a typed list (`JsonKeys`): the prefix that is stripped from the keys that the program sees. */
   readonly prefix?: string
 }
@@ -171,16 +175,17 @@ const REFRESH_MS = 1_000
 
 /** Yields all entries, page by page, without reading ahead. */
 async function* listEntries(
-  { list: ask, clock, prefix = '' }: ListReader,
+  reader: ListReader,
   what: KeyRange,
   options: ListOptions,
 ): AsyncGenerator<Entry, undefined> {
+  const { calls, ask = calls.list, prefix = '' } = reader
   let { limit } = options
-  let { entries, next } = await readPage(ask, what, options)
+  let { entries, next } = await plainPage(reader, what, options)
   for (let isFirstPage = true; next !== null && entries.length !== limit; isFirstPage = false) {
     const { key, ...copy } = placeFrom(next)
     yield* keepingView(entries, {
-      clock,
+      clock: calls.clock,
       ask: (question, limits) => ask(question, limits, copy, () => {}),
       beginning: () => attachedQuestion({ list: { ...rangeOf(what), limit: 1, keys: true } }),
       isFirstPage,
@@ -189,7 +194,7 @@ async function* listEntries(
     })
     if (limit !== undefined) limit -= entries.length
     try {
-      ;({ entries, next } = await readPage(ask, what, { ...options, limit, after: next }))
+      ;({ entries, next } = await plainPage(reader, what, { ...options, limit, after: next }))
     } catch (cause) {
       if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
       const from = JSON.stringify(`${key.slice(prefix.length)}\0`)
@@ -204,5 +209,5 @@ async function* listEntries(
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)
-  return listEntries(reader, what, restingOn(options, [reader.cursors.premiseOf((options as PageOptions).after)]))
+  return listEntries(reader, what, restingOn(options, [reader.calls.cursors.premiseOf((options as PageOptions).after)]))
 }

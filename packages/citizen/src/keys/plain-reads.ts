@@ -1,39 +1,56 @@
+import type { KeyBounds } from '@paxon/law'
 import { asyncStorage } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import type { Era, Eras } from '../premises.ts'
+import { isInRange } from './ranges.ts'
 
-// The function of `atomically` or `consume` may read a key with `citizen.get` instead of `tx.get`. Writing the key
-// based on such a "plain get" could overwrite a concurrent write. This file uses async context to find the transaction
-// that a plain get belongs to, so that the commit validates that read too.
+// The function of `atomically` or `consume` may read a key with the citizen's `get`, `list` or `page` instead of `tx`.
+// Writing the key based on such a "plain read" could overwrite a concurrent write. This file uses async context to find
+// the transaction that a plain read belongs to, so that the commit validates that read too.
 
 /** What a commit needs to know of a read in order to validate it. */
 export interface Seen {
   readonly decree: number
   readonly version: number | null
-  readonly ttlMs?: number | undefined
 }
 
 /** The part of `Attempt` that this file needs. */
 interface Attempt {
   readonly reads: ReadonlyMap<string, Seen>
   readonly writes: ReadonlyMap<string, unknown>
+  readonly torn: Set<string>
   adopt(key: string, seen: Seen): void
 }
 
-/** The plain gets of one key in one run of a function. */
-interface Gets {
-  /** The first answer, and another one if it had a different version. */
-  readonly answers: Seen[]
-  /** Whether the function itself has made one. Without async context, they may all be of other code. */
-  isOwn: boolean
-  /** Whether the function has afterwards written the key outside of `tx`. */
-  isWritten: boolean
+/** Stands for a citizen: all its parts share one `calls`. */
+interface Reader {
+  readonly calls: { eras(): Eras }
 }
 
+/** The answer to a plain get, or one page of a plain list. Values are not kept, since a function may scan the store. */
+interface Read {
+  readonly run: Run
+  /** Whether the function itself has made the read. Without async context, it may be of other code. */
+  readonly isOwn: boolean
+  /** How many of the run's `writes` had begun before the read. */
+  readonly writesBefore: number
+  /** The parliament that has answered, and as of which decree. */
+  readonly parliament: Era
+  readonly decree: number
+  /** Returns the key's version, or null if it was missing; undefined if the read says nothing about the key. */
+  readonly versionOf: (key: string) => number | null | undefined
+}
+
+/** The reads of one function: gets by their key, and pages by their request. */
+type Reads = Readonly<Record<'gets' | 'pages', Map<string, Read[]>>>
+
+/** One run of a function. */
 interface Run {
-  readonly citizen: object
-  readonly gets: Map<string, Gets>
-  /** The answers to the function's own gets, of all its runs. A later run's answer replaces an earlier one's. */
-  readonly latest: Map<string, Seen>
+  readonly number: number
+  readonly citizen: Reader
+  readonly reads: Reads
+  /** What the function has written outside of `tx`. */
+  readonly writes: { readonly name: string; readonly kind: 'key' | 'prefix' }[]
 }
 
 /** Holds the runs that enclose the current code: more than one if calls are nested. */
@@ -55,29 +72,26 @@ function within<T>(runs: readonly Run[], start: () => T): T {
   }
 }
 
-/** Tracks the plain gets of one function, through all its runs for one transaction. */
+/**
+ * Holds the plain reads of one call of `atomically`, or of one batch of `consume`, until that has ended. A read of an
+ * earlier run goes on counting until a later run repeats it, since a cache may have handed its value on.
+ */
 export class PlainReads {
   readonly #name: string
   #run: Run
-  /** Whether the last attempt validates a get that may have been made by other code. */
-  #hasGuessed = false
-  /** The keys for which the last attempt validates a get of an earlier run. */
-  #inherited = new Set<string>()
+  /** The reads that the last attempt validates, by key. */
+  #adopted = new Map<string, Read[]>()
 
-  /**
-   * @param citizen the `Parts` of the citizen whose gets are tracked
-   * @param name the public call, for errors
-   */
-  constructor(citizen: object, name: string) {
+  /** @param name the public call, for errors */
+  constructor(citizen: Reader, name: string) {
     this.#name = name
-    this.#run = { citizen, gets: new Map(), latest: new Map() }
+    this.#run = { number: 0, citizen, reads: { gets: new Map(), pages: new Map() }, writes: [] }
   }
 
   /** Starts a run of the function. `endRun` must follow, also if the function hangs. */
   beginRun<T>(start: () => T): T {
-    this.#run = { ...this.#run, gets: new Map() }
-    this.#hasGuessed = false
-    this.#inherited = new Set()
+    this.#run = { ...this.#run, number: this.#run.number + 1, writes: [] }
+    this.#adopted = new Map()
     running.add(this.#run)
     return within([...enclosingRuns(), this.#run], start)
   }
@@ -87,21 +101,30 @@ export class PlainReads {
   }
 
   /**
-   * Adds to `attempt` the plain gets of the keys that it writes. If this run has not repeated a get of an earlier run,
-   * that one counts, since a cache may have handed its value on.
-   * @returns `ending`, or an error if the transaction has no room for the gets
+   * Adds to `attempt` the plain reads of the keys that it writes.
+   * @returns `ending`, or an error if the transaction has no room for the reads
    */
   addTo<Ending extends object>(attempt: Attempt, ending: Ending): Ending | { readonly error: unknown } {
     if ('error' in ending) return ending
-    const { gets, latest } = this.#run
-    const keys = [...attempt.writes.keys()]
-    const answersOf = (key: string) => gets.get(key)?.answers ?? []
-    this.#inherited = new Set(keys.filter((key) => answersOf(key).length === 0 && latest.has(key)))
-    this.#hasGuessed = keys.some((key) => gets.get(key)?.isOwn === false && !attempt.reads.has(key))
+    const { gets, pages } = this.#run.reads
+    const listed = [...pages.values()].flat()
+    for (const key of attempt.writes.keys()) {
+      const all = [...(gets.get(key) ?? []), ...listed.filter((page) => page.versionOf(key) !== undefined)]
+      const valid = all.filter(({ run, isOwn }) => isOwn || run === this.#run)
+      const newest = valid.reduce((number, { run }) => Math.max(number, run.number), 0)
+      if (valid.length > 0)
+        this.#adopted.set(
+          key,
+          valid.filter(({ run }) => run.number === newest),
+        )
+    }
     try {
-      for (const key of keys)
-        for (const seen of this.#inherited.has(key) ? [latest.get(key)] : answersOf(key))
-          if (seen !== undefined) attempt.adopt(key, seen)
+      for (const [key, reads] of this.#adopted)
+        for (const { decree, parliament, versionOf } of reads) {
+          attempt.adopt(key, { decree, version: versionOf(key) ?? null })
+          // In a newly founded parliament, the same version can stand for another value.
+          if (parliament.isOver) attempt.torn.add(key)
+        }
       return ending
     } catch (error) {
       return { error }
@@ -109,70 +132,122 @@ export class PlainReads {
   }
 
   /**
-   * Whether the last attempt may have been too large only because of other code's gets. The function then runs again,
-   * since the call must not be refused for a guess.
+   * Records that a part of a divided batch has committed. Its writes replace the reads that it has validated, or the
+   * next part would conflict with them.
    */
-  excuses(error: unknown): error is ParliamentError {
-    const isOfSize =
-      error instanceof ParliamentError && (error.code === 'TOO_LARGE' || error.reason === 'too-many-steps')
-    return this.#hasGuessed && isOfSize && error.outcome === 'none'
+  committed({ writes }: Attempt, decree: number): void {
+    const run = { ...this.#run, number: this.#run.number + 1 }
+    for (const [key, [read]] of this.#adopted) {
+      const version = writes.get(key) === null ? null : decree
+      if (read?.isOwn) run.reads.gets.set(key, [{ ...read, run, decree, versionOf: () => version }])
+    }
+    this.#run = run
   }
 
   /**
-   * Returns the error that ends the call if another run cannot resolve its conflict; otherwise null.
-   * @param changed the keys that have changed since the last attempt read them
+   * Whether the last attempt may have been too large only because of other code's reads. The function then runs again,
+   * since the call must not be refused for a guess.
    */
-  refusal(attempt: Attempt, changed: readonly string[]): ParliamentError | null {
+  excuses(attempt: Attempt, error: unknown): error is ParliamentError {
+    const isOfSize =
+      error instanceof ParliamentError && (error.code === 'TOO_LARGE' || error.reason === 'too-many-steps')
+    const isGuess = ([key, reads]: [string, Read[]]) => !attempt.reads.has(key) && !reads.some(({ isOwn }) => isOwn)
+    return isOfSize && error.outcome === 'none' && [...this.#adopted].some(isGuess)
+  }
+
+  /**
+   * Returns the error that ends the call if another run cannot resolve the last attempt's conflict; otherwise null.
+   * @param changed the keys that have changed since that attempt read them
+   */
+  refusal(changed: readonly string[]): ParliamentError | null {
     for (const key of changed) {
-      const why = this.#inherited.has(key)
+      const read = this.#adopted.get(key)?.find(({ isOwn }) => isOwn)
+      if (read === undefined) continue
+      const isCached = read.run !== this.#run
+      const writesAfter = read.run.writes.slice(read.writesBefore)
+      if (!isCached && !writesAfter.some(({ name, kind }) => (kind === 'key' ? key === name : key.startsWith(name))))
+        continue
+      const why = isCached
         ? 'has not read it again after it had changed, as if it took the value from a cache'
-        : attempt.writes.has(key) && this.#run.gets.get(key)?.isWritten
-          ? 'has then written it both outside of tx and through tx, so that it conflicts with itself'
-          : null
-      if (why !== null)
-        return badRequest(
-          `The function of ${this.#name} has read ${quoted(key)} with citizen.get, and ${why}. The transaction was not committed: read and write the key only through tx.`,
-        )
+        : 'has then written it both outside of tx and through tx, so that it conflicts with itself'
+      return badRequest(
+        `The function of ${this.#name} has read ${quoted(key)} with the citizen's get, list or page, and ${why}. The transaction was not committed: read and write the key only through tx.`,
+      )
     }
     return null
   }
 }
 
-/**
- * Records a `citizen.get` for the enclosing functions of the same citizen. Without async context any running function
- * may have made the get, so it is recorded for all.
- */
-export function noteGet<Got extends Seen>(citizen: object, key: string, getting: Promise<Got>): Promise<Got> {
-  if (running.size === 0) return getting
-  const enclosing = enclosingRuns()
-  const runs = (storage === null ? [...running] : enclosing).filter((run) => run.citizen === citizen)
-  if (runs.length === 0) return getting
-  const records = runs.map((run) => {
-    const gets = run.gets.get(key) ?? { answers: [], isOwn: false, isWritten: false }
-    const isOwn = enclosing.includes(run)
-    gets.isOwn ||= isOwn
-    run.gets.set(key, gets)
-    return { answers: gets.answers, latest: isOwn ? run.latest : null }
+/** Records a plain get. */
+export const noteGet = <Got extends Seen>(citizen: Reader, key: string, getting: Promise<Got>): Promise<Got> =>
+  note(
+    citizen,
+    'gets',
+    key,
+    getting,
+    ({ version }) =>
+      () =>
+        version,
+  )
+
+interface Page {
+  readonly decree: number
+  readonly entries: readonly { readonly key: string; readonly version: number }[]
+  readonly next: string | null
+}
+
+/** Records a page of a plain list. It also shows that the other keys of its part of the range are missing. */
+export function notePage<P extends Page>(
+  citizen: Reader,
+  range: KeyBounds,
+  limit: number | undefined,
+  paging: Promise<P>,
+): Promise<P> {
+  const { prefix, from, to } = range
+  return note(citizen, 'pages', JSON.stringify([prefix, from, to, limit]), paging, ({ entries, next }) => {
+    const versions = new Map(entries.map(({ key, version }) => [key, version]))
+    const part = { prefix, from, to: next === null ? to : `${entries.at(-1)?.key}\0` }
+    return (key) => versions.get(key) ?? (isInRange(part, key) ? null : undefined)
   })
-  return getting.then((got) => {
-    // The value is not kept, or a function that scans the store would hold all of it in memory.
-    const seen = { decree: got.decree, version: got.version, ttlMs: got.ttlMs }
-    for (const { answers, latest } of records) {
-      if (answers.length === 0) latest?.set(key, seen)
-      if (answers.length < 2 && answers[0]?.version !== seen.version) answers.push(seen)
+}
+
+/**
+ * Records a read for the enclosing functions of the same citizen. Without async context any running function may have
+ * made it, so it is recorded for all.
+ */
+function note<Answer extends { readonly decree: number }>(
+  { calls }: Reader,
+  kind: keyof Reads,
+  name: string,
+  reading: Promise<Answer>,
+  versionsIn: (answer: Answer) => Read['versionOf'],
+): Promise<Answer> {
+  if (running.size === 0) return reading
+  const enclosing = enclosingRuns()
+  const runs = (storage === null ? [...running] : enclosing).filter((run) => run.citizen.calls === calls)
+  if (runs.length === 0) return reading
+  const begun = runs.map((run) => ({ run, isOwn: enclosing.includes(run), writesBefore: run.writes.length }))
+  return reading.then((answer) => {
+    const found = { decree: answer.decree, parliament: calls.eras().parliament, versionOf: versionsIn(answer) }
+    for (const { run, isOwn, writesBefore } of begun) {
+      const reads = run.reads[kind]
+      const kept = (reads.get(name) ?? []).filter((old) => old.run.number >= run.number || (old.isOwn && !isOwn))
+      // Of a key that a run polls, the first read and one with another version are enough to find every conflict.
+      const others = kept.filter((old) => old.run === run && old.isOwn === isOwn)
+      const isNew =
+        others.length === 0 ||
+        kind === 'pages' ||
+        (others.length < 2 && others[0]?.versionOf(name) !== found.versionOf(name))
+      if (isNew) reads.set(name, [...kept, { run, isOwn, writesBefore, ...found }])
     }
-    return got
+    return answer
   })
 }
 
 /** Records that the enclosing functions write a key, or the keys with a prefix, outside of `tx`. */
 export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
   if (running.size === 0) return
-  for (const { gets } of enclosingRuns())
-    for (const key of kind === 'key' ? [name] : gets.keys()) {
-      const written = key.startsWith(name) ? gets.get(key) : undefined
-      if (written?.isOwn) written.isWritten = true
-    }
+  for (const { writes } of enclosingRuns()) writes.push({ name, kind })
 }
 
 /** Calls `start` outside the async context of any transaction's function, so that its reads are not added there. */

@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, ParliamentError } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.ts'
 import { onAbort } from '../calls/sending-and-retries.ts'
 import { limitsIn, type StepOptions, stepOf, wholeMsOf } from '../deadline.ts'
@@ -7,18 +7,14 @@ import { abortedError } from '../errors.ts'
 import type { CallOptions } from '../options.ts'
 import { type Era, Premise, restingOn } from '../premises.ts'
 import { retryPauseMs } from '../retry-backoff.ts'
-import type { QueueTicket } from './key-queues.ts'
+import type { Ticket } from './key-queues.ts'
+import { textOfName } from './ranges.ts'
 
 /**
  * After this fraction of its deadline, a call stops waiting for other writers and fails. A write sent any later would
  * probably time out with an unknown outcome.
  */
 const WAITS_UNTIL = 19 / 20
-/**
- * How long an update's function may hold up the next update of the same key. After this the next one starts anyway,
- * since the function may be hung, or waiting for that next update.
- */
-export const TURN_MS = 1_000
 
 const NO_MAJORITY = ['NO_MAJORITY', 'no majority answered in time'] as const
 
@@ -41,7 +37,7 @@ export class TimeBudget {
   /** The number of write conflicts so far; `#key` is the latest key that was found changed. */
   #collisions = 0
   #key: string | undefined
-  #pauses = 0
+  #slowMs: number | null = null
 
   /**
    * @param slowedMs a timeout is blamed on the account's rate limit if that limit delayed a write during the call, or
@@ -88,22 +84,18 @@ export class TimeBudget {
     return stepOf(this.#limits, this.leftMs)
   }
 
-  /** Waits for this citizen's calls that are ahead of `turn`. */
-  awaitTurn<T>(awaited: Promise<T>, turn: QueueTicket): Promise<T> {
-    return this.#within(awaited, this.#waitsUntil, () => this.#queueError(turn))
+  /** Waits for this citizen's calls that are ahead of `ticket`. */
+  awaitQueue<T>(awaited: Promise<T>, ticket: Ticket): Promise<T> {
+    return this.#within(awaited, this.#waitsUntil, () => this.#queueError(ticket))
   }
 
-  /**
-   * Checks that there is still time to wait for `turn` again, after a pipelined write has failed.
-   * @throws ParliamentError OVERLOADED
-   */
-  checkTurn(turn: QueueTicket): void {
-    if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(turn)
+  /** @throws ParliamentError OVERLOADED if the calls ahead of `ticket` have left no time for another attempt */
+  checkQueue(ticket: Ticket): void {
+    if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(ticket)
   }
 
   /** Awaits the result of a program's function within the deadline. @param what names the function in errors */
-  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<QueueTicket, 'leave'>): Promise<T> {
-    const { clock } = this.#parts
+  awaitProgram<T>(what: string, returned: PromiseLike<T>): Promise<T> {
     const leftMs = Math.round(this.leftMs)
     // Conflicts are to blame only if they have used up most of the time.
     const late = () =>
@@ -114,7 +106,7 @@ export class TimeBudget {
             `${what} has returned nothing in the ${leftMs} ms that were left of ${this.#wholeMs}, so nothing was written: do slow work before the call, or give it a longer deadlineMs.`,
             'late-function',
           ))
-    return this.#within(returned, this.#endsAt, late).finally(turn && clock.after(TURN_MS, turn.leave))
+    return this.#within(returned, this.#endsAt, late)
   }
 
   /** @throws ParliamentError OVERLOADED if it is too late to write again */
@@ -122,9 +114,14 @@ export class TimeBudget {
     if (this.#collisions > 0 && this.#parts.clock.now() >= this.#waitsUntil) throw this.#contentionError()
   }
 
-  /** Records a write conflict, for the error at the deadline. @param key a key that has changed, if one is known */
-  collided(key: string | undefined): void {
+  /**
+   * Records a write conflict, for the error at the deadline.
+   * @param key a key that has changed, if one is known
+   * @param slowMs how long the function took, if that is too long for a turn
+   */
+  collided(key: string | undefined, slowMs: number | null): void {
     this.#key = key ?? this.#key
+    this.#slowMs = slowMs
     this.#collisions += 1
   }
 
@@ -135,11 +132,11 @@ export class TimeBudget {
     return read.catch((error) => Promise.reject((this.leftMs === 0 && this.#outageError()) || error))
   }
 
-  /** Pauses before another attempt, longer each time. @param why is thrown if no time is left; by default a conflict */
-  async backOff(why?: ParliamentError): Promise<void> {
+  /** Pauses before another attempt, the longer the more `pauses` came before. */
+  async backOff(pauses: number): Promise<void> {
     const { clock, chance } = this.#parts
-    const late = () => why ?? this.#contentionError()
-    const pauseMs = retryPauseMs(2 * this.#pauses++, chance())
+    const late = () => this.#contentionError()
+    const pauseMs = retryPauseMs(pauses, chance())
     if (clock.now() + pauseMs >= this.#waitsUntil) throw late()
     let cancel = () => {}
     const over = new Promise<void>((resolve) => {
@@ -167,15 +164,21 @@ export class TimeBudget {
     })
   }
 
-  #queueError(turn: QueueTicket): ParliamentError {
-    const what = `Earlier updates of ${quoted(turn.blockedAt())} by this citizen have left no time for this one within ${this.#wholeMs} ms`
+  #queueError(ticket: Ticket): ParliamentError {
+    const what = `Earlier updates of ${textOfName(ticket.awaitedKey)} by this citizen have left no time for this one within ${this.#wholeMs} ms`
     return this.#overloaded(what, 'make fewer updates of one key, or give them a longer deadlineMs')
   }
 
   #contentionError(): ParliamentError {
-    const key = this.#key === undefined ? 'a key that the function reads' : quoted(this.#key)
+    const key = this.#key === undefined ? 'a key that the function reads' : textOfName(this.#key)
     const what = `Others have changed ${key} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms`
-    return this.#overloaded(what, 'try again', 'conflict')
+    if (this.#slowMs === null) return this.#overloaded(what, 'try again', 'conflict')
+    const slow = `the function took ${Math.round(this.#slowMs)} ms, and gets a turn at its keys only if it takes at most ${this.#parts.calls.times().quickMs} ms`
+    return this.#overloaded(
+      `${what}: ${slow}`,
+      'do slow work before the call, or let all writers take a lock',
+      'conflict',
+    )
   }
 
   /** Returns the error for a call that has lost most of its time to an outage; null for any other. */

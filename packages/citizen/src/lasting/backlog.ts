@@ -24,6 +24,13 @@ export function progressIn(text: string): Progress | null {
   return placeOf(cursor) !== null && /^\d+$/.test(count) && more === undefined ? { cursor, count: Number(count) } : null
 }
 
+/** Whether a consumer at `progress` has handled all changes up to `end`, or has left their parliament. */
+export function isPast(progress: Progress, end: Progress): boolean {
+  const [now, then] = [placeOf(progress.cursor), placeOf(end.cursor)]
+  const ahead = (now?.decree ?? -1) - (then?.decree ?? -1)
+  return now?.parliament !== then?.parliament || (ahead || progress.count - end.count) >= 0
+}
+
 export interface Batch {
   readonly changes: readonly KeyChange[]
   /** The consumer's position after this batch. */

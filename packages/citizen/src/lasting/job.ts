@@ -5,6 +5,7 @@ import type { Entry } from '../keys/list.ts'
 import type { PlainReads } from '../keys/plain-reads.ts'
 import type { HeldLock, OwnLock } from '../locks/held-lock.ts'
 import type { Watched } from '../options.ts'
+import type { Progress } from './backlog.ts'
 import { BatchSizes } from './batch-size.ts'
 import type { LastingOptions } from './retry-loop.ts'
 
@@ -33,8 +34,6 @@ export interface Tries {
   timesLate: number
   /** When the handler first threw on a single change, and how often. */
   thrown: { readonly since: number; readonly times: number } | null
-  /** The plain gets of a failed run go on counting, since a cache may have kept them. */
-  readonly plainReads: PlainReads
 }
 
 /** The state of one `consume` call that outlives retries and losses of the lock. */
@@ -45,6 +44,11 @@ export class Job {
   /** Resolves when `storeDuty` has no write left to make. */
   storing: Promise<unknown> = Promise.resolve()
   tries: Tries | null = null
+  /**
+   * The handler's plain reads, and the end of the furthest batch that it was given. A cache may have kept what a failed
+   * run has read, so the reads count until all of that batch is committed, in however many parts.
+   */
+  begun: { readonly plainReads: PlainReads; end: Progress } | null = null
   /** The lock of the latest term; null before the first. */
   lock: OwnLock | null = null
   readonly #stop = new AbortController()

@@ -2,9 +2,10 @@ import type { Citizen, Tx } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 import { Island } from '../../../../testing/priest/island.ts'
-import { Contender } from '../../src/keys/contender.ts'
+import { KeyTurns } from '../../../priest/src/requests/key-turns.ts'
 
 /** Calls that compete for a key each get their turn. */
 
@@ -102,13 +103,16 @@ test('a consumer gets its turn beside increments', async () => {
   expect(await value()).toBe(increments + 1)
 })
 
-test('a slow function fails with a conflict, and holds up no other write', async () => {
+test('a slow function fails with a conflict, is told that it is slow, and holds up no other write', async () => {
   const { ada, bob, done, sleep, repeat } = await setUp(2)
   const slow = ada
     .update('n', (old) => sleep(400).then(() => plusOne(old)), { deadlineMs: 3_000 })
     .catch((error) => error)
   const took = await done(repeat(() => bob.increment('n'), 3_000))
-  expect(await done(slow)).toMatchObject({ code: 'OVERLOADED', reason: 'conflict', outcome: 'none' })
+  const error = await done(slow)
+  expect(error).toMatchObject({ code: 'OVERLOADED', reason: 'conflict', outcome: 'none' })
+  expect(error.message).toMatch(/ 400 ms.* 300 ms/)
+  expect(error.message).not.toMatch(/again/)
   expect(Math.max(...took)).toBeLessThan(50)
 })
 
@@ -127,7 +131,7 @@ test.each<[string, (old: string | null) => string | null]>([
 
 test('a call that loses once asks for no turn', async () => {
   const { ada, bob, done, value } = await setUp(2)
-  const asked = jest.spyOn(Contender.prototype, 'awaitTurn')
+  const asked = jest.spyOn(KeyTurns.prototype, 'holds')
   const change = jest.fn(plusOne)
   await done(Promise.all([ada, bob].map((citizen) => citizen.update('n', change))))
   expect([change.mock.calls.length, asked.mock.calls.length, await value()]).toEqual([3, 0, 2])
@@ -162,10 +166,60 @@ test('every success counts once across the death of the president, and no call w
 
 test('where no turn is offered, a call backs off, and then commits', async () => {
   const { ada, bob, soon, read } = await twoPrograms({}, { law: new (class extends KeyValueLaw {})() })
-  const asked = jest.spyOn(Contender.prototype, 'awaitTurn')
+  const asked = jest.spyOn(KeyTurns.prototype, 'holds')
   const change = jest.fn(async (old) => plusOne(old))
   for (let i = 1; i <= 4; i++) change.mockImplementationOnce(() => bob.put('n', `${i}`).then(() => 'lost'))
   await soon(ada.update('n', change))
-  expect(await Promise.all(asked.mock.results.map(({ value }) => value))).toEqual([null, null])
+  expect(asked.mock.results.map(({ value }) => value)).toEqual([false, false, false])
   expect(await read('n')).toBe('5')
+})
+
+test.each<[string, (tx: Tx, keys: string[]) => Promise<{ value: string | null }[]>]>([
+  ['gets', (tx, keys) => Promise.all(keys.map((key) => tx.get(key)))],
+  ['a list', (tx) => Array.fromAsync(tx.list({ prefix: 'stock/' }))],
+])('a sum of 200 busy keys gets its turn, read with %s', async (_, read) => {
+  const { island, ada, bob, done, sleep } = await setUp(2)
+  const keys = times(200, (i) => `stock/${i}`)
+  await done(bob.putAll(keys.map((key) => [key, '0'])))
+  const sales = times(400, (i) => sleep(2.5 * i).then(() => bob.increment(`stock/${(37 * i) % 200}`)))
+  await island.pass(50)
+  const work = jest.fn(async (tx: Tx) => tx.put('total', `${(await read(tx, keys)).length}`))
+  await done(ada.atomically(work))
+  expect(work.mock.calls.length).toBeLessThanOrEqual(4)
+  await done(Promise.all(sales))
+})
+
+test.each(COUNTING.slice(0, 2))('a loop around cas commits beside a queue that never ends: %s', async (_, call) => {
+  const { island, ada, bob, done, repeat } = await setUp(2)
+  island.delayMs = (from, to) => ([from, to].includes('client-1') ? 4 : 3) + (island.chance() < 0.3 ? 1 : 0)
+  let { value } = await done(bob.get('n'))
+  let swaps = 0
+  const swap = async () => {
+    const swapped = await bob.cas('n', { if: `${value}`, to: plusOne(value) })
+    if (swapped.ok) swaps += 1
+    value = swapped.value
+  }
+  await done(Promise.all([repeat(swap, 2_000), ...times(3, () => repeat(() => call(ada), 2_200))]))
+  expect(swaps).toBeGreaterThan(5)
+})
+
+test('60 updates a second of one key, by six distant clients, all pass under a limit of 100 writes', async () => {
+  const island = await RightsIsland.with({})
+  const { clock, chance, hub, president } = island
+  const adding = island.as('shared').accounts.add('shop', { write: ['n'], rate: 100 })
+  const { secret } = await settled(island, adding)
+  island.delayMs = (from, to) => (/shop/.test(from + to) ? 6 : 0) + (chance() < 0.3 ? 1 : 0)
+  const shops = times(6, (i) =>
+    island.as('', president, { secret, chance, network: new MemoryNetwork(hub, `shop-${i}`) }),
+  )
+  let dueAt = 0
+  const tookMs = times(480, async () => {
+    dueAt -= (Math.log(1 - chance()) * 1_000) / 60
+    await new Promise<void>((resolve) => clock.after(dueAt, resolve))
+    const begunAt = clock.now()
+    await shops[Math.floor(6 * chance())]?.update('n', plusOne)
+    return clock.now() - begunAt
+  })
+  expect(Math.max(...(await settled(island, Promise.all(tookMs), 30_000)))).toBeLessThan(1_500)
+  island.closeCitizens()
 })

@@ -1,3 +1,4 @@
+import type { UpdateOptions } from '@paxon/citizen'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 test('a quota is exact, and a stock never goes negative, however many callers compete', async () => {
@@ -61,4 +62,29 @@ test('a put of atomically keeps the lease that its key has by then, if it is tol
   await soon(writing)
   const leases = await soon(Promise.all(keys.map(async (key) => (await ada.get(key)).lease)))
   expect(leases).toEqual([old.id, given.id, undefined])
+})
+
+describe('after a conflict with a write that gives the key a lease,', () => {
+  async function updateBesideLease(to: string, options: UpdateOptions) {
+    const { ada, bob, soon, read } = await twoPrograms()
+    const lease = await soon(bob.lease())
+    const change = jest.fn(async () => to)
+    change.mockImplementationOnce(() => bob.put('node', 'active', { lease }).then(() => to))
+    const updating = ada.update('node', change, options)
+    const expiring = ada.expire('node', { ttlMs: 60_000 }).then(
+      () => 'passes',
+      ({ code }) => code,
+    )
+    const [, expire] = await soon(Promise.all([updating, expiring]))
+    await soon(lease.end())
+    return { value: await read('node'), expire }
+  }
+
+  test('keepLease: false detaches it, although the value stays the same', async () => {
+    expect(await updateBesideLease('active', { keepLease: false })).toEqual({ value: 'active', expire: 'passes' })
+  })
+
+  test('update keeps it, and the expire behind that sees it', async () => {
+    expect(await updateBesideLease('other', {})).toEqual({ value: null, expire: 'BAD_REQUEST' })
+  })
 })

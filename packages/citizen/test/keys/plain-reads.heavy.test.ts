@@ -4,7 +4,7 @@ import { ParliamentError } from '@paxon/wire'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.ts'
 
-/** What becomes of a `citizen.get` within the function of `atomically` or `consume`. */
+/** What becomes of a citizen's `get`, `list` or `page` within the function of `atomically` or `consume`. */
 
 const REFUSED = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringContaining('"k') }
 
@@ -64,6 +64,44 @@ test.each<[string, number, Parameters<typeof runsBesideRival>[0]]>([
   ],
 ])('with a get %s, the function runs %i times', async (_, runs, work) => {
   expect(await runsBesideRival(work)).toBe(runs)
+})
+
+const all = (entries: AsyncIterable<unknown>) => Array.fromAsync(entries)
+const withKeys = (ada: Citizen, ...keys: string[]) => ada.putAll(keys.map((key) => [key, '1']))
+const secondPage = async (ada: Citizen, bob: Citizen) => {
+  const { next } = await bob.page({}, { limit: 1 })
+  return ada.page({}, { after: next ?? undefined })
+}
+
+test.each<[string, number, Parameters<typeof runsBesideRival>[0]]>([
+  ['list that has the key', 2, (ada, _tx, bob) => withKeys(bob, 'k').then(() => all(ada.list({ prefix: 'k' })))],
+  ['list that lacks the key', 2, (ada) => all(ada.list({ prefix: 'k' }))],
+  ['typed list', 2, (ada) => all(ada.json('').list({ to: 'l' }, { values: false }))],
+  ['page that reaches the key', 2, (ada, _tx, bob) => withKeys(bob, 'l', 'm').then(() => ada.page({}, { limit: 1 }))],
+  ['later page that reaches the key', 2, (ada, _tx, bob) => withKeys(bob, 'a', 'b').then(() => secondPage(ada, bob))],
+  ['list of keys that it does not write', 1, (ada) => all(ada.list({ prefix: 'other' }))],
+  ['list that ends before the key', 1, (ada) => all(ada.list({ to: 'k' }))],
+  [
+    'page that ends before the key',
+    1,
+    (ada, _tx, bob) => withKeys(bob, 'a', 'b').then(() => ada.page({}, { limit: 1 })),
+  ],
+  ['page that begins behind the key', 1, (ada, _tx, bob) => withKeys(bob, 'l', 'm').then(() => secondPage(ada, bob))],
+  ['list of another citizen', 1, (_ada, _tx, bob) => all(bob.list({}))],
+])('with a %s, the function runs %i times', async (_, runs, work) => {
+  expect(await runsBesideRival(work)).toBe(runs)
+})
+
+test('a deposit does not vanish under a function that pays into each listed account', async () => {
+  const { ada, bob, soon, pause, read } = await twoPrograms()
+  await soon(ada.put('accounts/eve', '100'))
+  void pause(50).then(() => bob.increment('accounts/eve', { by: 50 }))
+  const work = async (tx: Tx) => {
+    for await (const { key, value } of ada.list({ prefix: 'accounts/' })) tx.put(key, `${Number(value) + 1}`)
+    await pause(100)
+  }
+  await soon(ada.atomically(work))
+  expect(await read('accounts/eve')).toBe('151')
 })
 
 test.each([
@@ -206,6 +244,19 @@ describe('a call is refused, and commits nothing,', () => {
     await soon(ada.atomically(write))
   })
 
+  test.each(['cached', 'written outside of tx'])('if a listed key is %s', async (how) => {
+    const { ada, bob, soon, pause, read } = await twoPrograms()
+    if (how === 'cached') void pause(50).then(() => bob.put('k', 'other'))
+    let runs = 0
+    const call = ada.atomically(async (tx) => {
+      if (runs++ === 0) await ada.page({}).then(() => how === 'cached' || ada.put('k', 'other'))
+      await pause(100)
+      tx.put('k', 'last')
+    })
+    await expect(soon(call)).rejects.toMatchObject(REFUSED)
+    expect([runs, await read('k')]).toEqual([how === 'cached' ? 2 : 1, 'other'])
+  })
+
   test('if its next run takes the value from a cache', async () => {
     const { island, ada, bob, soon, pause, read } = await twoPrograms()
     let cached: ReturnType<Citizen['get']> | undefined
@@ -278,5 +329,38 @@ describe('in consume', () => {
     await island.pass(3_000)
     expect(await read('k')).toBe('bob')
     expect(await soon(ended)).toMatchObject(REFUSED)
+  })
+
+  /** Fails one batch of two changes, so that each commits alone. `second` is the handler of the second part. */
+  async function divided(second: (ada: Citizen, bob: Citizen, tx: Tx) => unknown, firstWrites: string) {
+    const { island, ada, bob, soon, read } = await twoPrograms()
+    const handle = async (changes: readonly { key: string }[], tx: Tx) => {
+      if (changes.length > 1) throw await ada.get('k')
+      if (changes[0]?.key === 'o/1') tx.put(firstWrites, 'first')
+      else if (changes[0]?.key === 'o/2') await second(ada, bob, tx)
+      else await bob.put('k', 'bob').then(() => tx.put('k', 'later'))
+    }
+    const consuming = ada.consume('c', { prefix: 'o/' }, handle, { onError() {} })
+    let error: unknown
+    consuming.catch((thrown) => (error = thrown))
+    await soon(Promise.resolve(consuming.ready))
+    await soon(bob.transact({ then: ['o/1', 'o/2'].map((put) => ({ put, value: '' })) }))
+    await island.pass(3_000)
+    const value = await read('k')
+    await soon(bob.put('o/3', ''))
+    await island.pass(500)
+    return { value, later: await read('k'), error }
+  }
+
+  test.each(['other', 'k'])(
+    'a cached get is checked in the second part, after the first has written %s',
+    async (key) => {
+      const ended = await divided((_, bob, tx) => bob.put('k', 'bob').then(() => tx.put('k', 'cached')), key)
+      expect(ended).toMatchObject({ value: 'bob', error: REFUSED })
+    },
+  )
+
+  test('the parts of a batch do not conflict with each other, and its reads end with it', async () => {
+    expect(await divided((_ada, _bob, tx) => tx.put('k', 'second'), 'k')).toEqual({ value: 'second', later: 'later' })
   })
 })

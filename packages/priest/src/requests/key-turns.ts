@@ -285,7 +285,7 @@ export class KeyTurns {
     for (const session of turn.losers ?? []) losses.set(session, lossesOf(session) + 1)
     const [session] = [...(turn.losers ?? [])].sort((a, b) => lossesOf(b) - lossesOf(a))
     if (session === undefined || lossesOf(session) < LOSSES_MAX) return
-    // Clients pause after every second loss. So if this turn goes unused, the next loss brings one more.
+    // A caller may pause after a loss. So if this turn goes unused, the next loss brings one more.
     if (lossesOf(session) > LOSSES_MAX) losses.delete(session)
     const now = this.options.clock.now()
     const ms = Math.min(UNASKED_FACTOR * (now - turn.begunAt), this.options.times.keyTurnMs)
