@@ -101,9 +101,9 @@ export const LOCKS = [
     test: ['packages/citizen/test/keys/counters-and-leases.test.ts', 'lets the keys of a dead service end'],
   },
   {
-    name: 'lifetime-ignored',
-    edit: ['packages/citizen/src/keys/write-options.ts', "if (!takesTtl && row.ttlMs !== 'drops') refuse('ttlMs')", ''],
-    test: ['packages/citizen/test/keys/write-options.test.ts', 'a time to live beside a lease is refused'],
+    name: 'option-ignored',
+    edit: ['packages/wire/src/user-input/options.ts', 'if (value === undefined) continue', 'continue'],
+    test: ['packages/citizen/test/keys/write-options.test.ts', 'names the form that works'],
   },
   {
     name: 'equal-key-expires',

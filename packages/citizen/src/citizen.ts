@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { DefinedLaw, KeyChange, StepName } from '@paxon/law'
-import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
-import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
+import type { TlsTrust } from '@paxon/messenger'
+import { type ClientsQuestion, checkOptionsOf, type ParliamentError, type PriestStatus } from '@paxon/wire'
 import { accountLimitsOf, accountsOf } from './accounts/account-calls.ts'
 import type { Accounts } from './accounts/accounts.ts'
 import type { Caller } from './calls/caller.ts'

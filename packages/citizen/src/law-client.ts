@@ -16,7 +16,7 @@ import type { Answer } from './calls/call.ts'
 import type { Caller } from './calls/caller.ts'
 import type { SearchOptions } from './connection/priest-search.ts'
 import { limitsIn, stepOf } from './deadline.ts'
-import { refuseFence } from './keys/fence.ts'
+import { adviceOnLocks } from './keys/fence.ts'
 import { TimeBudget } from './keys/time-budget.ts'
 import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from './options.ts'
 import type { OrderlyEnd } from './orderly-end.ts'
@@ -60,8 +60,7 @@ export class NamedCalls {
   }
 
   client(given: InquiryOptions | undefined): { readonly commands: object; readonly questions: object } {
-    refuseFence('A law of your own', given, 'pass the token to the command')
-    checkCall('law', given, OF_INQUIRY)
+    checkCall('law', given, OF_INQUIRY, adviceOnLocks(given, 'pass the token to the command'))
     levelFrom(given)
     const options = { ...given }
     const functions = (kind: CallKind) =>

@@ -1,21 +1,15 @@
-import {
-  type Clock,
-  checkOptionsOf,
-  type Network,
-  type Secret,
-  type TlsTrust,
-  warnOfIgnored,
-  withTls,
-} from '@paxon/messenger'
+import { type Clock, type Network, type Secret, type TlsTrust, withTls } from '@paxon/messenger'
 import {
   badRequest,
+  checkFields,
   checkMs,
+  checkOptionsOf,
   cleanText,
   LEVELS,
   type Level,
   nameValue,
+  type OptionAdvice,
   type OptionNames,
-  type OptionRules,
   ParliamentError,
   type ParliamentUrl,
   parliamentSchema,
@@ -142,18 +136,18 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   at: true,
   failFast: true,
   deadlineMs: true,
-  roundTripMs: 'rare',
+  roundTripMs: true,
   learn: true,
-  spread: 'rare',
+  spread: true,
   parliament: true,
   followRestore: true,
   secret: true,
-  tls: 'rare',
+  tls: true,
   name: true,
-  network: 'rare',
-  clock: 'rare',
-  chance: 'rare',
-  randomHex: 'rare',
+  network: true,
+  clock: true,
+  chance: true,
+  randomHex: true,
 }
 
 /** Validates the options that are not validated where they are used. @throws ParliamentError BAD_REQUEST */
@@ -182,7 +176,10 @@ export function optionsFrom(
   options: UrlOptions & CallOptions = {},
 ): CitizenOptions & CallOptions {
   if (isUrlObject(first)) return optionsFrom(first.href, options)
-  if (typeof first !== 'string' && first !== undefined && first !== null) return first
+  if (typeof first !== 'string' && first !== undefined && first !== null) {
+    checkFields('the options after the settings of a Citizen', options, {}, () => 'Put it into the first argument.')
+    return first
+  }
   const { at, secret, ca } = urlFrom(first ?? '')
   checkOptionsOf('a Citizen', options, { ...OF_CITIZEN, signal: true })
   const addresses = addressesFrom(options.at ?? at)
@@ -229,17 +226,13 @@ export function checkCall(
   call: string,
   options: CallOptions | undefined,
   names: OptionNames = OF_EVERY_CALL,
-  rules?: OptionRules,
+  advice?: OptionAdvice,
 ): void {
   if (options === undefined) return
-  checkOptionsOf(call, options, names, { ...rules, refusesConditions: true })
+  checkOptionsOf(call, options, names, advice)
   checkSignal(options.signal)
   checkFailFast(options)
-  // Warn if a bare signal was given as the options. It has no own properties, so it would look like `{}`.
-  if ('aborted' in options && 'addEventListener' in options) warnOfIgnored(call, { aborted: true }, names, OF_SIGNAL)
 }
-
-const OF_SIGNAL = new Map([['aborted', 'It was given a signal in the place of its options: write { signal }.']])
 
 function checkFailFast({ failFast }: CallOptions): void {
   if (failFast !== undefined && typeof failFast !== 'boolean')

@@ -2,9 +2,9 @@ import { asGiven } from './calls/body-forms.ts'
 import type { Answer } from './calls/call.ts'
 import { checkedBytes } from './calls/caller.ts'
 import type { LawCalls } from './calls/law-calls.ts'
-import { refuseFence } from './keys/fence.ts'
+import { adviceOnLocks } from './keys/fence.ts'
 import { noteWrite } from './keys/plain-reads.ts'
-import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from './options.ts'
+import { type CallOptions, checkCall, type InquiryOptions, OF_EVERY_CALL, OF_INQUIRY } from './options.ts'
 
 // `propose` and `inquire`, which send a law the bytes that the program has encoded itself.
 
@@ -30,8 +30,7 @@ export function propose(calls: LawCalls, body: Uint8Array, options?: CallOptions
   // Copy the answer: it is a view into the received frame, and would keep that whole frame in memory.
   const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
   const copy = () => {
-    refuseFence('propose', options, 'put the condition "held" into the decree')
-    checkCall('propose', options)
+    checkCall('propose', options, OF_EVERY_CALL, adviceOnLocks(options, 'put the condition "held" into the decree'))
     // We cannot tell which keys a raw body writes. So tell any enclosing `atomically` that all keys (the empty
     // prefix) may have been written.
     noteWrite('', 'prefix')

@@ -2,6 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import {
   badRequest,
+  checkFields,
   decodeRollAnswer,
   nameValue,
   type OptionNames,
@@ -51,7 +52,7 @@ export interface ChangeRollOptions extends CallOptions {
   readonly onWait?: ((roll: RollStatus) => void) | undefined
 }
 
-export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: 'rare' }
+export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: true }
 export const ROLL_CHANGE_MS = 600_000
 /** The polling interval of a waiting call, in ms. */
 const POLL_MS = 100
@@ -210,9 +211,7 @@ function staysWanted({ waitsFor }: RollStatus, error: unknown): unknown {
 }
 
 function namesIn(wish: RollWish): { readonly add: Name[]; readonly remove: Name[] } {
-  const isObject = typeof wish === 'object' && wish !== null && !Array.isArray(wish)
-  if (!isObject || Object.keys(wish).some((field) => field !== 'add' && field !== 'remove'))
-    throw badRequest('A change of the roll is an object with the lists "add" and "remove", and nothing else.')
+  checkFields('the lists of a change of the roll', wish, { add: true, remove: true })
   const [add = [], remove = []] = [wish.add, wish.remove].map((names = []) => {
     if (!Array.isArray(names)) throw badRequest(`"add" and "remove" are lists of names, and not ${nameValue(names)}.`)
     return [...new Set(names.map(checkedName))]

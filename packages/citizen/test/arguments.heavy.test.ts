@@ -63,10 +63,10 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['cas', ['k', { to: 'v', ifVersion: null, ifAbsent: true }], /one condition/],
   ['cas', ['k', { to: 'v', ifVersion: null, if: 'w' }], /one condition/],
   ['cas', ['k', { to: 'v', if: 'w', version: 7 }], /"version".*ifVersion/],
-  ['cas', ['k', { to: 'v', if: 'w', unless: 'x' }], /"unless".*cas.*transact/],
-  ['putAll', [[['k', 'v', { nx: true }]]], /"nx".*cas.*transact/],
-  ['transact', [{ then: [{ ...put, ifAbsent: true }] }], /^then\[0\] .*"ifAbsent".*cas.*transact/],
-  ['transact', [{ then: [], else: [{ delete: 'a', version: 7 }] }], /^else\[0\] .*"version".*cas.*transact/],
+  ['cas', ['k', { to: 'v', if: 'w', unless: 'x' }], /"unless".*ifVersion/],
+  ['putAll', [[['k', 'v', { nx: true }]]], /"nx".*use put/],
+  ['transact', [{ then: [{ ...put, ifAbsent: true }] }], /^then\[0\] .*"ifAbsent"/],
+  ['transact', [{ then: [], else: [{ delete: 'a', version: 7 }] }], /^else\[0\] .*"version"/],
   ['transact', [{ then: [], if: [{ key: 'a', is: 'b', version: null }] }], /"if" 1 .*version/],
   ['acquire', ['l', { ifAvailable: true }], /"ifAvailable".*waitMs/],
   ['deletePrefix', [], /^prefix .*undefined/],
@@ -112,8 +112,18 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['expire', ['k', { ttl: 30 }], /"ttl".*ttlMs/],
   ['expire', ['k', { ttlMs: 0 }], /^ttlMs .*0/],
   ['expire', ['k', { ttlMs: '5000' }], /^ttlMs .*"5000"/],
-  ['expire', ['k', { ttlMs: 5_000, if: 'ada' }], /"if".*cas/],
+  ['expire', ['k', { ttlMs: 5_000, if: 'ada' }], /"if".*expire/],
   ['expire', [5, { ttlMs: 5_000 }], /^key .*5/],
+  ['put', ['k', 'v', { ttlMS: 5 }], /"ttlMS".*mean ttlMs/],
+  ['put', ['k', 'v', { keepTtl: true }], /"keepTtl"/],
+  ['cas', ['k', { to: 'v', ifAbsent: true, ttl: 5 }], /"ttl".*mean ttlMs/],
+  ['increment', ['k', { amount: 700 }], /"amount".* by/],
+  ['delete', ['k', { lease: 7 }], /"lease"/],
+  ['deletePrefix', ['k', { ttlMs: 7 }], /"ttlMs"/],
+  ['expire', ['k', { ttlMs: 7, lease: 7 }], /"lease".*put/],
+  ['page', [{}, { reverse: true }], /"reverse"/],
+  ['acquire', ['l', { holdMS: 5 }], /"holdMS".*mean holdMs/],
+  ['changeRoll', [{ add: ['delta'], remov: ['alpha'] }], /"remov".*mean remove/],
   ['put', ['k', 'v', { ttlMs: null }], /^ttlMs .*null/],
   ['waitFor', ['k', nothing], /"k".*key.*prefix/],
   ['waitFor', [{ key: 'k' }], /^condition .*undefined/],
@@ -167,8 +177,8 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['acquire', ['l', { wait: 0 }], /"wait".*waitMs/],
   ['acquire', ['l', { ttl: 5_000 }], /"ttl".*ttlMs/],
   ['acquire', ['l', { timeout: 0 }], /"timeout".*waitMs.*deadlineMs/],
-  ['put', ['k', 'v', { held: { name: 'l', token: 3 } }], /lock: held/],
-  ['put', ['k', 'v', { leader: { name: 'l', token: 3 } }], /lock: leader/],
+  ['put', ['k', 'v', { held: { name: 'l', token: 3 } }], /"held".*\{ lock \}/],
+  ['put', ['k', 'v', { leader: { name: 'l', token: 3 } }], /"leader".*\{ lock \}/],
   ['put', ['k', 'v', { lock: Promise.resolve() }], /^lock .*await/],
   ['put', ['k', Promise.resolve('v')], /^value .*await(?!.*json)/],
   ['acquire', ['l', { permits: 0 }], /^permits .*0.*1000/],
@@ -179,7 +189,7 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['acquire', ['l', { mode: 'read' }], /^mode .*"read".*shared/],
   ['acquire', ['l', { mode: 'shared', permits: 2 }], /^permits .*2.*mode/],
   ['listLocks', ['jobs/'], /range .*"jobs\/".*prefix/],
-  ['listLocks', [{ name: 'l' }], /range .*"name".*prefix/],
+  ['listLocks', [{ name: 'l' }], /"name".*range .*prefix/],
   ['freeLock', ['l'], /holder .*undefined/],
   ['freeLock', ['l', { lease: 3 }], /^token .*undefined/],
   ['freeLock', ['l', { token: '4' }], /^token .*"4"/],
@@ -193,7 +203,7 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['page', [['nodes/']], /range .*list/],
   ['page', [{ prefix: 5 }], /^prefix .*5/],
   ['page', [{ perfix: 'a' }], /"perfix".*prefix/],
-  ['page', [{ startsWith: 'a' }], /range .*"startsWith".*prefix/],
+  ['page', [{ startsWith: 'a' }], /"startsWith".*range .*prefix/],
   ['page', [{ prefix: HALF }], /^prefix .*surrogate/],
   ['page', [{}, { limit: '10' }], /^limit .*"10"/],
   ['page', [{}, { limit: 0 }], /^limit .*0/],
@@ -219,7 +229,11 @@ const OPTIONS: readonly (readonly [options: unknown, named: RegExp])[] = [
   [{ signal: null }, /^signal .*null/],
   [{ signal: new AbortController() }, /^signal .*AbortController/],
   [{ singal: new AbortController().signal }, /"singal".*signal/],
-  [{ ifVersion: 7 }, /"ifVersion".*cas.*transact/],
+  [{ ifVersion: 7 }, /"ifVersion"/],
+  [{ dryRun: true }, /"dryRun"/],
+  [{ n: null }, /"n"/],
+  [new AbortController().signal, /\{ signal \}/],
+  [new Map([['deadlineMs', 5]]), /options .*object/],
 ]
 
 const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
@@ -285,41 +299,28 @@ test.each([...CALLS, ...withOptions])(
   },
 )
 
-test.each<object>([
-  ...[
-    'if ifAbsent IFABSENT if_not_exists If-Match nx NX xx prevValue prevExist expected expectedVersion version',
-    'onlyIf only_if unless when where condition precondition compare cas etag revision modRevision oldValue',
-    'mustExist createOnly putIfAbsent fencingToken',
-  ]
-    .flatMap((names) => names.split(' '))
-    .map((name) => ({ [name]: true })),
-  { ifVersion: null },
-  { overwrite: false },
-  { mode: 'NX' },
-])('a put with %j is refused each time, since it would write without that condition', async (options) => {
-  const { citizen } = onePriest()
-  const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(/cas.*transact/) }
-  for (const more of [{}, { ttlMs: 5 }, { lease: 5 }])
-    await expect(citizen.put('k', 'v', { ...options, ...more })).rejects.toMatchObject(error)
-})
-
-/** These return iterators, so their arguments are refused at the call. */
+/** These return no promise, so their arguments are refused at the call. */
 const ITERATIONS: readonly (readonly [
-  call: 'list' | 'watch' | 'history' | 'past',
+  call: 'list' | 'watch' | 'history' | 'past' | 'mirror' | 'watchLock' | 'law' | 'json',
   args: readonly unknown[],
   named: RegExp,
 ])[] = [
   ['list', [], /range .*undefined/],
   ['list', [{ from: 5 }], /^from .*5/],
   // It would list, and then perhaps delete, all keys.
-  ['list', [{ key: 'a' }], /range .*"key".*prefix/],
+  ['list', [{ key: 'a' }], /"key".*range .*prefix/],
   ['list', [{ from: HALF }], /^from .*surrogate/],
   ['list', [{ to: HALF }], /^to .*surrogate/],
   ['list', [{}, { valuse: false }], /"valuse".*values/],
   ['list', [{}, { limit: -1 }], /^limit .*-1/],
   ['list', [{}, { signal: null }], /^signal .*null/],
-  ['list', [{}, { version: 7 }], /"version".*cas.*transact/],
-  ['watch', [{ key: 'a' }, { ifVersion: 7 }], /"ifVersion".*cas.*transact/],
+  ['list', [{}, { version: 7 }], /"version"/],
+  ['watch', [{ key: 'a' }, { ifVersion: 7 }], /"ifVersion"/],
+  ['mirror', [{ key: 'a' }, { level: 'decree' }], /^level .*"decree"/],
+  ['mirror', [{ key: 'a' }, { after: 7 }], /"after"/],
+  ['watchLock', ['l', { singal: 1 }], /"singal".*signal/],
+  ['law', [{ levl: 'local' }], /"levl".*level/],
+  ['json', ['a/', undefined, { oninvalid: nothing }], /"oninvalid".*onInvalid/],
   ['past', [{ key: 'a' }], /^before .*undefined/],
   ['past', [{ key: 'a' }, { before: 0 }], /^before .*0/],
   ['past', [{ key: 'a' }, { befor: 1 }], /"befor".*before/],
@@ -333,7 +334,7 @@ const ITERATIONS: readonly (readonly [
   ['watch', [{ key: '' }], /^key .*empty/],
   ['watch', [{ key: HALF }], /^key .*surrogate/],
   ['watch', [{ prefix: HALF }], /^prefix .*surrogate/],
-  ['watch', [{ key: 'a', recursive: true }], /watch .*"recursive".*prefix/],
+  ['watch', [{ key: 'a', recursive: true }], /"recursive".*watch.*prefix/],
   ['watch', [{ key: 'a' }, { after: '7' }], /^after .*"7"/],
   ['watch', [{ key: 'a' }, { aftr: 7 }], /"aftr".*after/],
   ['watch', [{ key: 'a' }, { deadlineMs: '7' }], /^deadlineMs .*"7"/],
@@ -383,71 +384,47 @@ test.each<[unknown, string, RegExp]>([
   await expect(Citizen.connect(options as CitizenOptions)).rejects.toEqual(error)
 })
 
-test('a program may hand over objects of its own that have more in them than options', async () => {
-  const { world, alpha } = onePriest()
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
-  const settings = {
-    at: `${alpha.url}, `,
-    name: 'worker',
-    log: 'info',
-    port: 80,
-    deadlineMs: 5_000,
-    deadline: 'Friday',
-    release: '1.2.3',
-    token: '7',
-    preview: true,
-    overwrite: true,
-    ifVersion: undefined,
-  }
-  const ofProgram = { ...settings, version: '1.2.3' }
-  const citizen = world.citizen(ofProgram)
-  expect(await world.until(citizen.put('k', 'v', settings))).toMatchObject({ version: 2 })
-  expect(
-    await world.until(citizen.cas('k', { to: 'w', if: 'v', why: 'news' } as { to: string; if: string })),
-  ).toMatchObject({
-    ok: true,
-  })
-  expect(warn).toHaveBeenCalledTimes(3)
-  warn.mockRestore()
+test('a citizen refuses options that would have no effect where they stand', async () => {
+  const { signal } = new AbortController()
+  const Untyped = Citizen as unknown as new (...args: unknown[]) => unknown
+  expect(() => new Untyped({ at: AT, signal })).toThrow('"signal"')
+  expect(() => new Untyped(`paxon://alpha:4701/plain/END`, { signal })).toThrow('"signal"')
+  expect(() => new Untyped({ at: AT }, { deadlineMs: 5 })).toThrow(/"deadlineMs".*first argument/)
 })
 
-describe('what a call ignores', () => {
-  let warnings: string[] = []
-  beforeEach(() => {
-    warnings = []
-    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
-  })
-  afterEach(() => jest.restoreAllMocks())
+const ALL = Object.entries({ ...RIGHT, list: [{}], watch: [{ key: 'k' }], mirror: [{ key: 'k' }], watchLock: ['l'] })
 
-  const ALL = { ...RIGHT, list: [{}], watch: [{ key: 'k' }], mirror: [{ key: 'k' }] }
-
-  test.each(Object.entries(ALL))('causes one warning in %s, without its value', async (name, args) => {
-    const { citizen } = onePriest()
-    const field = `of${name}`.padEnd(20, '_x')
-    for (const options of [{ deadlineMs: 5, unset: undefined }, { [field]: 'hidden' }, { [field]: 'hidden' }])
-      call(citizen, name as CallName, [...args, options]).catch(() => {})
-    await Promise.resolve()
-    citizen.close()
-    expect(warnings).toEqual([expect.stringContaining(`"${field}"`)])
-    expect(warnings[0]).not.toContain('hidden')
+/** Returns the error with which a call ends if its citizen is closed at once, or null. */
+async function errorOf(name: string, args: readonly unknown[], options: object) {
+  const { citizen } = onePriest()
+  const calling = Promise.try(() => {
+    const given = (citizen as unknown as Untyped)[name as CallName](...args, withNeeded(name, options))
+    return 'next' in given ? given.next() : given
   })
+  citizen.close()
+  return await calling.then(
+    () => null,
+    (error: ParliamentError) => error,
+  )
+}
 
-  test('may be an option of another call', async () => {
-    const { world, alpha, citizen } = onePriest()
-    const { signal } = new AbortController()
-    const lease = await world.until(citizen.lease())
-    const ofOthers = { signal, lease, level: 'local' } as const
-    await world.until(citizen.get('k', ofOthers))
-    await world.until(citizen.put('k', 'v', ofOthers))
-    await world.until(citizen.delete('k', ofOthers))
-    await world.until(lease.end(ofOthers))
-    const options = { at: alpha.url, network: world.network(), clock: world, signal }
-    await world.until(Citizen.connect(options))
-    expect(warnings).toHaveLength(4)
-    new Citizen(options).close()
-    const named = warnings.map((warning) => warning.match(/"\w+"/g)?.join())
-    expect(named).toEqual(['"lease"', '"level"', '"lease","level"', '"lease","level"', '"signal"'])
-  })
+test.each(ALL)('%s accepts the options of every call, and takes undefined for absent', async (name, args) => {
+  const options = { deadlineMs: 5, signal: new AbortController().signal, failFast: true, unset: undefined }
+  expect((await errorOf(name, args, options))?.code).not.toBe('BAD_REQUEST')
+})
+
+test.each(ALL)('%s names an unknown option without its value', async (name, args) => {
+  const error = await errorOf(name, args, { password: 'hidden' })
+  expect(error).toMatchObject({ code: 'BAD_REQUEST', message: expect.stringContaining('"password"') })
+  expect(error?.message).not.toContain('hidden')
+})
+
+test('undefined counts as absent in the other arguments too', async () => {
+  const { world, citizen } = onePriest()
+  const unset = { unset: undefined }
+  await world.until(citizen.transact({ then: [{ ...put, ...unset }], ...unset }))
+  expect(await world.until(citizen.cas('a', { if: 'b', to: 'c', ...unset }))).toMatchObject({ ok: true })
+  await world.until(citizen.delete('a', { lease: undefined, ttlMs: undefined } as object))
 })
 
 test('characters of two code units are kept, and in a value also half of one', async () => {

@@ -2,7 +2,6 @@ import {
   AuthenticatedNetwork,
   type Clock,
   type Connection,
-  checkOptionsOf,
   type Network,
   nodeMac,
   type Secret,
@@ -17,6 +16,7 @@ import {
   badRequest,
   CLOSE,
   checkMs,
+  checkOptionsOf,
   cleanText,
   decodeGodMessage,
   definedOf,
@@ -57,16 +57,32 @@ export interface GodCommand {
   readonly randomHex: (bytes: number) => string
 }
 
+const COMMAND_OPTIONS: OptionNames<GodCommand> = {
+  url: true,
+  command: true,
+  names: true,
+  name: true,
+  deadlineMs: true,
+  reachMs: true,
+  network: true,
+  clock: true,
+  secret: true,
+  tls: true,
+  randomHex: true,
+}
+
 /**
  * Sends god a command and waits until it is done.
  * @throws ParliamentError USAGE for a weak secret; UNREACHABLE; WRONG_SECRET; BAD_REQUEST if god refuses;
  * OUTCOME_UNKNOWN if god does not report the result in time
  */
 export async function commandGod(options: GodCommand): Promise<void> {
-  const { url, deadlineMs, reachMs = deadlineMs, clock, secret = null } = options
+  checkOptionsOf('commandGod', options, COMMAND_OPTIONS)
+  const { url, deadlineMs, reachMs = deadlineMs, clock, randomHex, secret = null } = options
   const network = new AuthenticatedNetwork(trusting(options.network, options.tls, clock), {
-    ...options,
     secret,
+    clock,
+    randomHex,
     mac: nodeMac,
   })
   const dial = { url, door: 'god', timeoutMs: reachMs, maxFrameBytes: GOD_FRAME_BYTES_MAX } as const

@@ -24,6 +24,7 @@ import {
 import {
   BadFrame,
   CLOSE,
+  checkOptionsOf,
   commonVersion,
   decodeGodMessage,
   definedOf,
@@ -35,6 +36,7 @@ import {
   messageOf,
   neededNames,
   type Optional,
+  type OptionNames,
   ParliamentError,
   PEER_VERSIONS,
   type RollState,
@@ -108,6 +110,29 @@ export interface GodOptions extends GodAddress {
 /** Every option and listener callback is optional. Without `onDown`, the command `down` is refused. */
 type GivenOptions = Optional<Omit<GodOptions, 'listener'>> & { readonly listener?: Partial<GodListener> | undefined }
 
+const OPTIONS: OptionNames<GodOptions> = {
+  names: true,
+  foundsOnCommand: true,
+  isCautious: true,
+  tls: true,
+  urls: true,
+  alpha: true,
+  foundingLevel: true,
+  chance: true,
+  objection: true,
+  listener: true,
+  network: true,
+  host: true,
+  port: true,
+  secret: true,
+  acceptSecrets: true,
+  roundTripMs: true,
+  clock: true,
+  randomHex: true,
+  logger: true,
+  pages: true,
+}
+
 const nothing = () => {}
 
 const withDefaults = (given: GivenOptions): Omit<GodOptions, 'listener'> & { listener: Partial<GodListener> } => ({
@@ -173,6 +198,7 @@ export class God {
 
   /** @param given {@link GodOptions}; every option and listener callback is optional */
   constructor(given: GivenOptions) {
+    checkOptionsOf('a God', given, OPTIONS)
     const options = withDefaults(given)
     this.options = options
     this.times = timesFor(roundTripFrom(options.roundTripMs))

@@ -55,13 +55,20 @@ export type GodSecrets = Pick<GodAddress, 'acceptSecrets'> & { readonly secret: 
  * @throws ParliamentError USAGE
  */
 export function godNetwork(address: GodAddress): AuthenticatedNetwork {
-  const { logger, secret = null, acceptSecrets } = address
+  const { logger, secret = null, acceptSecrets, clock, randomHex, roundTripMs } = address
   const onRejected = (rejected: RejectedConnection) =>
     logger.warn(
       { event: 'turned away', ...rejected },
       `refused a connection from ${rejected.remote} to /god: ${rejected.reason}`,
     )
-  const network = new AuthenticatedNetwork(address.network, { ...address, secret, mac: nodeMac, onRejected })
+  const network = new AuthenticatedNetwork(address.network, {
+    secret,
+    clock,
+    randomHex,
+    roundTripMs,
+    mac: nodeMac,
+    onRejected,
+  })
   if (acceptSecrets !== undefined) replaceSecrets(network, { secret: secret ?? '', acceptSecrets })
   return network
 }

@@ -1,5 +1,5 @@
 /** The browser entry point, selected by the `browser` condition in package.json. It must not import Node modules. */
-import { type ClientWords, optionChecks } from '@paxon/wire'
+import type { ClientWords } from '@paxon/wire'
 import type { Clock } from './clocks.ts'
 import type { Network } from './network.ts'
 import type { TlsTrust } from './tls/option-types.ts'
@@ -13,9 +13,6 @@ export { missingWebMacReason as missingMacReason, webMac as platformMac } from '
  * @internal
  */
 export const warn = (_code: string, _message: string): void => {}
-
-/** @internal */
-export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
  * Calls `start`. In Node it does so outside the caller's async context, which timers and sockets created by `start`

@@ -1,5 +1,4 @@
 /** The exports shared by the Node and browser entry points. */
-export type { OptionNames } from '@paxon/wire'
 export * from './ask-priests.ts'
 export * from './clocks.ts'
 export * from './connection-rate-limit.ts'

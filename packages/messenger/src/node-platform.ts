@@ -2,7 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
-import { doorKeyText, optionChecks } from '@paxon/wire'
+import { doorKeyText } from '@paxon/wire'
 import type { asyncStorage as browserStorage, DiagnosticsChannel, Trusting } from './browser.ts'
 import { isTimeFrozen } from './real-time.ts'
 import { type Mac, type Secret, secretText } from './secret/proofs.ts'
@@ -38,9 +38,6 @@ if (isTimeFrozen())
     'The timers were faked before this package was imported, so its calls can hang. Fake them after the ' +
       'import, for example in beforeEach. See docs/programs/TESTING.md.',
   )
-
-/** @internal */
-export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
  * The async context in which this module was loaded. `inBackground` switches to it, since Node has no way to run code

@@ -1,5 +1,4 @@
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, checkMs, nameValue, type OptionNames } from '@paxon/wire'
+import { badRequest, checkMs, checkOptionsOf, nameValue, type OptionNames } from '@paxon/wire'
 
 /** Validates the arguments of an adapter, so that a mistake is reported at startup and not at the first request. */
 export function checkAdapter(

@@ -1,28 +1,51 @@
-import { refound, restore, setPresence } from '@paxon/god'
+import { commandGod, endIsland, God, Island as RealIsland, refound, restore, setPresence } from '@paxon/god'
+import { AuthenticatedNetwork, MemoryHub, Messenger, WebSocketNetwork } from '@paxon/messenger'
 import { Priest } from '@paxon/priest'
 import { TestParliament } from '@paxon/simulator'
 import { TIMING } from '@paxon/synod'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { Island } from '../../../testing/priest/island.ts'
-import { expectWarnings } from '../../../testing/warnings.ts'
+import { writeCharter } from '../src/charter/write-charter.ts'
+import { PaxonStore } from '../src/entries/express-rate-limit.ts'
+import { PaxonCoordinator } from '../src/entries/node-cron.ts'
+import { PaxonProvider } from '../src/entries/openfeature.ts'
+import { found } from '../src/serving/found.ts'
+import { serve } from '../src/serving/serve.ts'
 
 /** The options of what `paxon` offers beside `Citizen`. */
 
 const colour = { colour: 'green' }
-const priest = () => new Priest({ name: 'alpha', dir: 'nowhere' })
+const priest = (more = {}) => new Priest({ name: 'alpha', dir: 'nowhere', ...more })
+const citizen = { transact() {} }
 
-// Each is refused for another of its options, so that nothing is started or written.
 test.each<[string, () => unknown]>([
-  ['a Priest', () => new Priest({ name: 'alpha', dir: 'nowhere', history: -1, ...colour })],
-  ['ready', () => priest().ready({ deadlineMs: -1, ...colour })],
-  ['a TestParliament', () => TestParliament.start({ priests: 0, ...colour })],
-  ['setPresence', () => setPresence({ god: '', name: 'alpha', present: true, ...colour })],
-  ['restore', () => restore({ file: new Uint8Array(0), dir: 'nowhere', ...colour })],
-  ['refound', () => refound({ folders: [], dir: 'nowhere', ...colour })],
-])('%s warns once of a field that it ignores', async (name, call) => {
-  for (const _ of [1, 2]) await expect((async () => await call())()).rejects.toMatchObject({ outcome: 'none' })
-  const warning = expect.stringMatching(`${name} .*"colour"`)
-  expect(expectWarnings('PAXON_IGNORED_OPTION')).toEqual([warning])
+  ['Priest', () => priest(colour)],
+  ...['listen', 'tls', 'timing', 'bounds', 'requestLimits', 'snapshotIntervals'].map((group) => [
+    `${group} of a Priest`,
+    () => priest({ [group]: { ...(group === 'listen' && { port: 0 }), ...colour } }),
+  ]),
+  ['ready', () => priest().ready(colour)],
+  ['leave', () => priest().leave(colour)],
+  ['setSecrets', () => priest().setSecrets(colour)],
+  ['TestParliament', () => TestParliament.start(colour)],
+  ['AuthenticatedNetwork', () => new AuthenticatedNetwork(new WebSocketNetwork(), colour)],
+  ...[God, RealIsland, MemoryHub, Messenger, WebSocketNetwork].map((Class) => [Class.name, () => new Class(colour)]),
+  ...[PaxonStore, PaxonCoordinator, PaxonProvider].map((Class) => [Class.name, () => new Class(citizen, colour)]),
+  ...[setPresence, commandGod, endIsland, restore, refound, writeCharter, serve, found].map((call) => [
+    call.name,
+    () => call(colour),
+  ]),
+])('%s refuses an option that it does not have', async (_, call) => {
+  const refusal = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringContaining('"colour"') }
+  await expect(Promise.try(call)).rejects.toMatchObject(refusal)
+})
+
+test('a priest refuses an option http that is not a door', () => {
+  expect(() => priest({ http: true })).toThrow('httpDoor')
+})
+
+test('a priest leaves if it is given the name of a signal, as by process.on', async () => {
+  await expect(priest().leave('SIGTERM')).resolves.toBeUndefined()
 })
 
 test('a time that is given as undefined has its default', async () => {

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
 import { pino } from 'pino'
-import { God, Island, nodeEnvironment, Priest } from '../src/library.ts'
+import { God, Island, Priest } from '../src/library.ts'
+import { islandEnvironment } from '../src/settings/god.ts'
 
 const secret = 'open Sesame, please'
 const dir = mkdtempSync(join(tmpdir(), 'paxon-printed-'))
@@ -23,7 +24,7 @@ test('a program that logs a Priest, as in what serve returns, or a God prints no
 test('nor does one that logs an Island', async () => {
   const logger = pino({ enabled: false })
   const island = new Island({
-    ...nodeEnvironment(),
+    ...islandEnvironment(),
     dir,
     size: 1,
     port: 0,

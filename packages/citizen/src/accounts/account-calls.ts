@@ -16,6 +16,7 @@ import { platformMac, type Secret, SecretProofs } from '@paxon/messenger'
 import {
   badRequest,
   type ClientsQuestion,
+  checkFields,
   checkMs,
   clientLabel,
   definedOf,
@@ -286,11 +287,7 @@ function checked(name: unknown): string {
 
 /** Validates the settings and copies their lists, which the caller might mutate during the call. */
 function given(settings: AccountSettings): Partial<AccountRights> {
-  if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
-    throw badRequest(`The settings of an account are ${nameValue(settings)}: give an object such as { write: ["a/"] }.`)
-  const unknown = Object.keys(settings).find((field) => !Object.hasOwn(OF_SETTINGS, field))
-  if (unknown !== undefined)
-    throw badRequest(`An account has no setting ${nameValue(unknown)}: it has read, write, rate and bandwidth.`)
+  checkFields('the settings of an account', settings, OF_SETTINGS)
   const { read, write, rate, bandwidth } = settings
   valid({ ...NO_RIGHTS, ...definedOf({ read, write, rate, bandwidth }) })
   return definedOf({ read: read && [...new Set(read)], write: write && [...new Set(write)], rate, bandwidth })

@@ -12,8 +12,8 @@ import {
 import type { Clock } from '@paxon/messenger'
 import {
   badRequest,
+  checkFields,
   checkMs,
-  checkOptions,
   isThenable,
   limitInRefusal,
   type NamedLimit,
@@ -137,11 +137,9 @@ export function checkText(name: string, text: unknown, isOfKeys = false): assert
  * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */
 export function checkKeys(what: string, given: object, names: readonly string[]): void {
-  checkOptions(what, given, names)
+  checkFields(what, given, Object.fromEntries(names.map((name) => [name, true])))
   for (const [name, text] of Object.entries(given)) {
     if (text === undefined) continue
-    if (!names.includes(name))
-      throw badRequest(`The argument with ${what} has "${name}", and may only have ${names.join(', ')}.`)
     checkText(name, text, true)
     if (exceeds(text, KEY_BYTES_MAX))
       throw new ParliamentError('TOO_LARGE', `${name} has more than ${KEY_BYTES_MAX} bytes of UTF-8.`)

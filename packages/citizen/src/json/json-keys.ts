@@ -1,5 +1,4 @@
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
+import { badRequest, checkOptionsOf, isThenable, nameValue, quoted } from '@paxon/wire'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.ts'
 import { type AtomicallyOptions, atomically } from '../keys/atomically.ts'
 import { Attempt, type Tx, type TxListOptions } from '../keys/attempt.ts'

@@ -1,5 +1,5 @@
 import { lockQuestion, readLockState } from '@paxon/law'
-import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, nameValue, type OptionAdvice, ParliamentError, quoted } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.ts'
 import { stepOf } from '../deadline.ts'
 import type { CallOptions } from '../options.ts'
@@ -35,27 +35,15 @@ export const NO_FENCE: Fence = { conditions: [], lock: undefined }
  * lock.
  */
 export function fenceIn(options: WriteOptions): Fence {
-  const { lock = options, locks, token } = Object(options)
+  const { lock = options } = Object(options)
   const conditions = conditionsOf(lock)
   if (conditions !== null) return { conditions, lock }
   if (lock !== options)
     throw badRequest(`lock is ${nameValue(lock)}: it must be a lock that is held, with its name and token.`)
-  if (conditionsOf(locks) !== null) throw misnamedLock('locks')
-  if (typeof token === 'number')
-    throw badRequest('A token alone cannot fence a write: give the whole lock as { lock }, or leave the token out.')
   return NO_FENCE
 }
 
-/**
- * Explains options that hold a lock under the wrong name, such as `{ myLock }` for `{ lock: myLock }`. Returns null if
- * they hold none.
- */
-export function misnamedLockIn(options: unknown): ParliamentError | null {
-  const [name] = Object.entries(Object(options)).find(([, value]) => conditionsOf(value) !== null) ?? []
-  return name === undefined ? null : misnamedLock(name)
-}
-
-const misnamedLock = (name: string) => badRequest(`A write has no option "${name}": write { lock: ${name} }.`)
+export const isLock = (given: unknown): boolean => conditionsOf(given) !== null
 
 /** @returns null if `lock` is not a lock */
 function conditionsOf(lock: unknown): Held[] | null {
@@ -68,24 +56,11 @@ function conditionsOf(lock: unknown): Held[] | null {
   return isValid && all.length > 0 ? all : null
 }
 
-/**
- * Rejects the option `lock` for a call that cannot be made conditional on a lock. Passing the lock itself as the
- * options is allowed, as a way to pass its `signal`.
- * @throws ParliamentError BAD_REQUEST
- */
-export function refuseFence(place: string, given: unknown, advice: string): void {
-  if (conditionsOf(Object(given).lock) !== null) throw badRequest(`${place} cannot check a lock: ${advice}.`)
-}
-
-/**
- * Rejects a lock given to a call that is only part of a write, such as `tx.put`.
- * @throws ParliamentError BAD_REQUEST
- */
-export function refuseLock(place: string, given: unknown, advice: string): void {
-  const { lock, token } = Object(given)
-  if (typeof token === 'number' || (conditionsOf(given) ?? conditionsOf(lock)) !== null)
-    throw badRequest(`A lock cannot be checked in ${place}: ${advice}.`)
-}
+/** Returns the advice for a lock that is given to a call which cannot check one, as `lock` or as the options. */
+export const adviceOnLocks =
+  (given: unknown, instead: string): OptionAdvice =>
+  (_, value) =>
+    isLock(value) || isLock(given) ? `It cannot check a lock: ${instead}.` : undefined
 
 /** Returns options with the time that remains of a write begun at `begunAt`. */
 export function restOf(calls: LawCalls, limits: CallOptions | undefined, begunAt: number): CallOptions {

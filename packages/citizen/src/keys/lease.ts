@@ -25,10 +25,18 @@ export interface Lease {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Marks an object as a lease. Unlike `instanceof`, the mark survives a copy such as `{ ...lease }`. */
+/** The key under which a lease refers to itself. Unlike `instanceof`, that survives a copy such as `{ ...lease }`. */
 export const IS_LEASE = Symbol.for('paxon.lease')
 
-export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
+export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] !== undefined
+
+/** Returns the options that a program has added to a copy of a lease, as in `{ ...lease, deadlineMs }`. */
+export function optionsBeside(lease: Lease): object {
+  const original: Lease = Reflect.get(lease, IS_LEASE)
+  const isAdded = ([name, value]: [string, unknown]) =>
+    name === 'ttlMs' ? value !== original.ttlMs : !Object.hasOwn(original, name)
+  return Object.fromEntries(Object.entries(lease).filter(isAdded))
+}
 
 /**
  * Returns the id from a lease or a lease id. `name` is the argument's name in errors. @throws ParliamentError

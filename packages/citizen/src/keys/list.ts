@@ -59,7 +59,7 @@ export interface Page<E = Entry> {
 
 const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
 /** `list` also accepts `after`, for its first page. */
-const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
+const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: true }
 
 export function checkRange(what: KeyRange): void {
   if (typeof what === 'string') throw badRequest(`The range of keys is ${nameValue(what)}: write it as { prefix: … }.`)

@@ -1,11 +1,10 @@
 import { UNACKED_ANSWERS_MAX } from '@paxon/law'
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, checkOptionsOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { needsAttaching } from '../calls/body-forms.ts'
 import { checkKeys, checkText, type LawCalls } from '../calls/law-calls.ts'
 import { limitsIn } from '../deadline.ts'
 import { Premise, restingOn } from '../premises.ts'
-import { refuseLock, type WriteOptions } from './fence.ts'
+import type { WriteOptions } from './fence.ts'
 import { type NotingOptions, OWN_WRITES } from './own-writes.ts'
 import { transact } from './transactions.ts'
 import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.ts'
@@ -110,6 +109,8 @@ export async function writeAll(
   throw halfway(failures[0], `At least ${result.written} of the ${all.size} keys are written`)
 }
 
+const ENTRY_ADVICE = 'An entry is only [key, value]. Give { lock } to putAll itself, and for other options use put.'
+
 /** Yields the entries, checking that each is a `[key, value]` pair. */
 export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Generator<readonly [string, Value]> {
   if (typeof entries !== 'object' || typeof entries?.[Symbol.iterator] !== 'function')
@@ -120,9 +121,8 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${at} is ${nameValue(entry)}: it must be [key, value].`)
     const [key, value, more]: readonly [string, Value, ...unknown[]] = entry
-    refuseLock('an entry of putAll', more, 'give { lock } among the options of putAll')
     if (typeof more === 'object' && more !== null && !Array.isArray(more))
-      checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
+      checkOptionsOf('an entry of putAll', more, {}, () => ENTRY_ADVICE)
     checkText(`The key of entry ${at++}`, key, true)
     yield [key, value]
   }

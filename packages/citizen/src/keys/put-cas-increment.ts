@@ -1,5 +1,5 @@
 import type { CasCondition, IncrementResult } from '@paxon/law'
-import { badRequest, checkOptions } from '@paxon/wire'
+import { badRequest } from '@paxon/wire'
 import { checkText, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
 import { limitsOn } from '../deadline.ts'
 import { premisesOf } from '../premises.ts'
@@ -69,7 +69,7 @@ export function increment(calls: LawCalls, key: string, options?: IncrementOptio
 
 /** Compares and sets. Errors reject the promise. */
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
-  checkOptions('the new value and condition of cas', change, ['to', 'if', 'ifVersion', 'ifAbsent'])
+  if (change === undefined) throw badRequest('The second argument of cas is undefined: give { to } with a condition.')
   const { lifetime: ofOptions, fence } = termsOf('cas', options)
   const { lifetime } = termsOf(
     'the second argument of cas',

@@ -10,7 +10,7 @@ import {
   type TransactOperation,
   writesOfStep,
 } from '@paxon/law'
-import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
+import { badRequest, checkFields, nameValue } from '@paxon/wire'
 import type { KeyWrite } from '../calls/call.ts'
 import { checkText, decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
 import { limitsOn } from '../deadline.ts'
@@ -106,7 +106,7 @@ export type Transacted<Then extends readonly TransactStep[], Else extends readon
     }
 
 // Ranges have a list of their own, since a new case in `Condition` would break users' wrappers of `transact`.
-const LISTS = ['if', 'ifRanges', 'then', 'else'] as const
+const LISTS = { if: true, ifRanges: true, then: true, else: true } as const
 /** The allowed fields of conditions and steps, by the field that identifies their kind. */
 const FIELDS = {
   if: itemFieldsOf({ key: ['is', 'version', 'below', 'above'], held: ['token'] }),
@@ -202,11 +202,9 @@ function bodyOf(
 ): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
-  const unknown = Object.keys(given).find((name) => !LISTS.some((list) => list === name))
-  if (unknown !== undefined)
-    throw badRequest(`The transaction has "${unknown}", and may only have ${LISTS.join(', ')}.`)
+  checkFields('the lists of a transaction', given, LISTS)
   const texts: Record<string, string> = {}
-  const listOf = (list: (typeof LISTS)[number]) => {
+  const listOf = (list: keyof typeof LISTS) => {
     const items: unknown = given[list] === undefined && list !== 'then' ? [] : given[list]
     if (!Array.isArray(items)) throw badRequest(`${list} is ${nameValue(items)}: it must be a list.`)
     return items.map((item: unknown, at) => {
@@ -262,10 +260,8 @@ function checkedItem(place: string, item: object, fields: ItemFields, texts: Rec
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
     // Reject unknown fields: ignoring a misspelt one would change what the transaction does.
-    if (!fields.has(name)) {
-      if (fields === FIELDS.then) refuseCondition(place, name, value)
+    if (!fields.has(name))
       throw badRequest(`${place} has "${name}", and may only have ${[...fields.keys()].join(', ')}.`)
-    }
     const read = READERS[name]
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)

@@ -1,9 +1,8 @@
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, type OptionNames } from '@paxon/wire'
+import { badRequest, checkOptionsOf, type OptionAdvice, type OptionNames } from '@paxon/wire'
 import { keyTtlFrom } from '../calls/law-calls.ts'
 import { checkCall, OF_EVERY_CALL } from '../options.ts'
-import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.ts'
-import { isLease, type Lease, leaseId } from './lease.ts'
+import { type Fence, fenceIn, isLock, NO_FENCE, type WriteOptions } from './fence.ts'
+import { isLease, type Lease, leaseId, optionsBeside } from './lease.ts'
 import { type Lifetime, PERMANENT } from './write.ts'
 
 /** Options of `put`, `cas` and `update`. */
@@ -21,83 +20,41 @@ export interface KeyTtl {
   readonly ttlMs?: number | undefined
 }
 
-/**
- * How one write method treats each option. A call that can create a key `refuses` an option that it cannot honour,
- * since the key would never end. Any other call `drops` it, with a warning.
- *
- * A call must not begin to take an option that it has once dropped. For example, programs pass their lock options to
- * writes too. If `ttlMs` began to take effect there, it would delete their keys.
- */
 interface Row {
-  readonly lease: 'takes' | 'refuses' | 'drops'
-  /** `needs` means that the option is required. It may then be null, which makes the key permanent. */
-  readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'refuses' | 'drops'
-  /**
-   * Whether the call takes a lock. A call that is only part of a write, such as `tx.put`, takes no lock, deadline or
-   * signal. `refusesFor` is then the advice in the error for a lock.
-   */
-  readonly lock: 'takes' | { readonly refusesFor: string }
-  /**
-   * The options that only this call has. `true` rejects likely misspellings of the name, and `'rare'` does not. A
-   * shared option may be listed to override that setting.
-   */
-  readonly own?: OptionNames
-  /** The call to suggest when an option is refused or dropped, with `?` in place of the option. */
+  readonly names: OptionNames
+  /** The call to suggest for a `lease` or `ttlMs` that this call lacks, with `?` in place of the option. */
   readonly instead?: string
-  /**
-   * Whether it is an error to pass a lease in place of the options. Other calls treat that as `{ lease }`, and use
-   * the lease's signal.
-   */
-  readonly refusesLease?: true
+  /** Where to give a lock, if this call is only part of a write and so takes none. */
+  readonly lockGoes?: string
 }
 
-/** What each call does with each option. A test compares this with the calls, and with docs/reference/CALLS.md. */
-export const WRITE_OPTIONS = {
-  put: { lease: 'takes', ttlMs: 'takes without a lease', lock: 'takes' },
-  cas: { lease: 'takes', ttlMs: 'refuses', lock: 'takes', instead: 'cas(key, { ifVersion, to, ? })' },
+const OF_WRITE: OptionNames<WriteOptions> = { ...OF_EVERY_CALL, lock: true }
+
+/** The options of each write. A test compares what the calls do with the table in docs/reference/CALLS.md. */
+const WRITE_OPTIONS = {
+  put: { names: { ...OF_WRITE, lease: true, ttlMs: true } },
+  cas: { names: { ...OF_WRITE, lease: true }, instead: 'cas(key, { ifVersion, to, ? })' },
   'the second argument of cas': {
-    lease: 'takes',
-    ttlMs: 'takes without a lease',
-    lock: { refusesFor: 'give { lock } as the third' },
-    own: { to: true, if: true, ifVersion: true, ifAbsent: true, lease: 'rare' },
+    names: { to: true, if: true, ifVersion: true, ifAbsent: true, lease: true, ttlMs: true },
+    lockGoes: 'as the third argument',
   },
   update: {
-    lease: 'takes',
-    ttlMs: 'refuses',
-    lock: 'takes',
-    own: { keepLease: true },
+    names: { ...OF_WRITE, lease: true, keepLease: true },
     instead: 'tx.put(key, value, { ? }) within atomically',
   },
-  expire: { lease: 'drops', ttlMs: 'needs', lock: 'takes', instead: 'put(key, value, { ? })', refusesLease: true },
+  expire: { names: { ...OF_WRITE, ttlMs: true }, instead: 'put(key, value, { ? })' },
   increment: {
-    lease: 'refuses',
-    ttlMs: 'takes',
-    lock: 'takes',
-    own: { by: true },
+    names: { ...OF_WRITE, by: true, ttlMs: true },
     instead: "cas(key, { ifAbsent: true, to: '0', ? }) before it",
   },
-  delete: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
-  putAll: {
-    lease: 'refuses',
-    ttlMs: 'refuses',
-    lock: 'takes',
-    own: { onProgress: 'rare' },
-    instead: 'put(key, value, { ? }) for each key',
-  },
-  deletePrefix: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
-  transact: { lease: 'refuses', ttlMs: 'refuses', lock: 'takes', instead: 'the step { put: key, value, ? }' },
-  atomically: {
-    lease: 'refuses',
-    ttlMs: 'refuses',
-    lock: 'takes',
-    own: { lock: true },
-    instead: 'tx.put(key, value, { ? })',
-  },
+  delete: { names: OF_WRITE },
+  putAll: { names: { ...OF_WRITE, onProgress: true }, instead: 'put(key, value, { ? }) for each key' },
+  deletePrefix: { names: OF_WRITE },
+  transact: { names: OF_WRITE, instead: 'the step { put: key, value, ? }' },
+  atomically: { names: OF_WRITE, instead: 'tx.put(key, value, { ? })' },
   'put of atomically': {
-    lease: 'takes',
-    ttlMs: 'takes',
-    lock: { refusesFor: 'give { lock } to atomically itself' },
-    own: { keepTtl: true, keepLease: 'rare' },
+    names: { lease: true, ttlMs: true, keepTtl: true, keepLease: true },
+    lockGoes: 'to atomically itself',
   },
 } as const satisfies Readonly<Record<string, Row>>
 
@@ -112,10 +69,8 @@ export interface Terms {
 type GivenOptions = PutOptions & { readonly ttlMs?: number | null | undefined }
 
 const NO_TERMS: Terms = { lifetime: PERMANENT, fence: NO_FENCE }
-/** Names for a TTL in this store and others. */
-const TTL_NAMES = ['ttlMs', 'ttl', 'EX', 'expiresIn']
-/** The fields of a lock passed as the options. */
-const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode: 'rare' }
+/** The fields of a lock, or of a list of locks, that is passed as the options. */
+const OF_LOCK: OptionNames = { name: true, token: true, tokens: true, mode: true }
 
 /**
  * Validates and parses a write's options by its row in `WRITE_OPTIONS`. The caller parses its own extra options.
@@ -124,89 +79,44 @@ const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode
  */
 export function termsOf(call: WriteCall, options: GivenOptions | undefined, otherLease?: number): Terms {
   if (options === undefined) return NO_TERMS
-  const row: Row = WRITE_OPTIONS[call]
   const given = optionsMeant(call, options)
-  const { fence, takesTtl } = checkWriteOptions(call, given, otherLease !== undefined)
-  const lease = row.lease === 'takes' && given.lease !== undefined ? leaseId('lease', given.lease) : otherLease
+  const fence = checkWriteOptions(call, given)
+  const lease = given.lease === undefined ? otherLease : leaseId('lease', given.lease)
   if (otherLease !== undefined && lease !== otherLease)
     throw badRequest(`cas has the lease ${lease} beside "to" and the lease ${otherLease} in its options: give one.`)
-  if (lease !== undefined) return { lifetime: { kind: 'lease', lease }, fence }
-  const isPermanent = given.ttlMs === undefined || (given.ttlMs === null && row.ttlMs === 'needs')
-  if (!takesTtl || isPermanent) return { lifetime: PERMANENT, fence }
+  // In `expire`, null makes the key permanent.
+  if (given.ttlMs === undefined || (given.ttlMs === null && call === 'expire'))
+    return { lifetime: lease === undefined ? PERMANENT : { kind: 'lease', lease }, fence }
+  if (lease !== undefined)
+    throw badRequest(`${call} has a lease and ttlMs: give one, since a key ends with its lease or after its time.`)
   return { lifetime: { kind: 'ttl', ttlMs: keyTtlFrom('ttlMs', given.ttlMs) }, fence }
 }
 
 /**
  * Converts a lease that was passed in place of the options to `{ lease }`. Without this, the lease's `ttlMs` field
  * would be read as the key's TTL, and the key would expire before the lease.
- * @throws ParliamentError BAD_REQUEST if the options are a transaction, a client, or a lease that this call would
- * ignore
+ * @throws ParliamentError BAD_REQUEST if the options are a transaction or a client
  */
 export function optionsMeant<Options extends GivenOptions>(call: WriteCall, given: Options): Options {
   if (typeof Object(given).put === 'function')
     throw badRequest(`${call} cannot take a transaction or a client as its options: write with its own put or delete.`)
-  if (!isLease(given)) return given
-  const { instead, refusesLease }: Row = WRITE_OPTIONS[call]
-  if (refusesLease) throw badRequest(`${call} cannot bind keys to a lease: use ${instead?.replace('?', 'lease')}.`)
-  const { names } = rulesOf(call, false)
-  const others = Object.entries(given).filter(([name]) => Object.hasOwn(names, name) || name === 'lock')
-  return Object.fromEntries([['lease', given], ...others]) as Options
+  return isLease(given) ? ({ lease: given, ...optionsBeside(given) } as GivenOptions as Options) : given
 }
 
-/** Checks the option names and the lock. @throws ParliamentError BAD_REQUEST */
-export function checkWriteOptions(call: WriteCall, given: GivenOptions, hasOtherLease = false) {
-  const row: Row = WRITE_OPTIONS[call]
-  const isLeased = hasOtherLease || given?.lease !== undefined
-  const takesTtl = row.ttlMs === 'takes without a lease' ? !isLeased : row.ttlMs === 'takes' || row.ttlMs === 'needs'
-  if (call === 'put' && takesTtl && given?.ttlMs === undefined) refuseOtherTtl(given)
-  const { names, advice } = rulesOf(call, takesTtl)
-  const refuse = (name: 'lease' | 'ttlMs') => {
-    if ((given?.[name] ?? null) !== null) throw badRequest(`${call} cannot take ${name} here. ${advice.get(name)}`)
+/** Checks the option names, and returns the locks. @throws ParliamentError BAD_REQUEST */
+export function checkWriteOptions(call: WriteCall, given: GivenOptions): Fence {
+  const { names, instead, lockGoes }: Row = WRITE_OPTIONS[call]
+  const advice: OptionAdvice = (name, value) => {
+    if (name === 'lease' || name === 'ttlMs') return instead && `For that, use ${instead.replace('?', name)}.`
+    if (name === 'token' || isLock(value) || (lockGoes && isLock(given)))
+      return `To fence the write, give the whole lock as { lock }${lockGoes ? ` ${lockGoes}` : ''}.`
+    return undefined
   }
-  if (row.lease === 'refuses') refuse('lease')
-  if (!takesTtl && row.ttlMs !== 'drops') refuse('ttlMs')
-  if (row.lock !== 'takes') {
-    refuseLock(call, given, row.lock.refusesFor)
-    checkOptionsOf(call, given, names, { advice, refusesConditions: true })
-    return { fence: NO_FENCE, takesTtl }
+  if (lockGoes !== undefined) {
+    checkOptionsOf(call, given, names, advice)
+    return NO_FENCE
   }
   const fence = fenceIn(given)
-  try {
-    checkCall(call, given, fence.lock === given ? { ...names, ...OF_LOCK } : names, { advice })
-  } catch (error) {
-    throw (fence === NO_FENCE && misnamedLockIn(given)) || error
-  }
-  return { fence, takesTtl }
-}
-
-function refuseOtherTtl(given: unknown): void {
-  const ttl = TTL_NAMES.find((name) => Object(given)[name] !== undefined)
-  if (ttl !== undefined) throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
-}
-
-const rules = { withTtl: new Map<WriteCall, Rules>(), without: new Map<WriteCall, Rules>() }
-type Rules = { readonly names: OptionNames; readonly advice: ReadonlyMap<string, string> }
-
-/** Returns the option names that a call accepts, and the advice for those that it refuses or drops. */
-function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
-  const known = takesTtl ? rules.withTtl : rules.without
-  const made = known.get(call)
-  if (made !== undefined) return made
-  const { lease, ttlMs, lock, own, instead }: Row = WRITE_OPTIONS[call]
-  const names: OptionNames = {
-    ...(lease === 'takes' && { lease: true }),
-    ...(takesTtl && { ttlMs: ttlMs !== 'takes without a lease' || 'rare' }),
-    ...(lock === 'takes' && { ...OF_EVERY_CALL, lock: 'rare' }),
-    ...own,
-  }
-  const formFor = (name: string) => instead && `For that, use ${instead.replace('?', name)}.`
-  const ofTtl = takesTtl
-    ? 'Write ttlMs, with a time in ms.'
-    : ttlMs !== 'takes without a lease'
-      ? formFor('ttlMs')
-      : 'A key ends with its lease or after its time: for that, give ttlMs without the lease.'
-  const pairs = [['lease', formFor('lease')], ...TTL_NAMES.map((name) => [name, ofTtl])]
-  const fresh = { names, advice: new Map(pairs.filter((pair): pair is [string, string] => pair[1] !== undefined)) }
-  known.set(call, fresh)
-  return fresh
+  checkCall(call, given, fence !== NO_FENCE && fence.lock === given ? { ...names, ...OF_LOCK } : names, advice)
+  return fence
 }

@@ -1,5 +1,4 @@
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, cursorOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, checkOptionsOf, cursorOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { abortedError, closedError } from '../errors.ts'
 import { get } from '../keys/get-and-delete.ts'
 import { outsideRuns } from '../keys/plain-reads.ts'
@@ -122,7 +121,7 @@ async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<v
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE, CLOSED */
 function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, options: ConsumeOptions): Order {
-  checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: 'rare', retryMs: 'rare' })
+  checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: true, retryMs: true })
   const { onGap, onError, value, deadlineMs, maxBatch = Number.POSITIVE_INFINITY, retryMs = 0 } = options
   const { ttlMs } = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value })
   const topic = topicFrom(what)

@@ -1,7 +1,7 @@
 import { type Clock, warn } from '@paxon/messenger'
 import { type ErrorCode, mayHeal, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { SearchOptions } from '../connection/priest-search.ts'
-import { refuseFence } from '../keys/fence.ts'
+import { adviceOnLocks } from '../keys/fence.ts'
 import { outsideRuns } from '../keys/plain-reads.ts'
 import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.ts'
 import type { OrderlyEnd } from '../orderly-end.ts'
@@ -45,8 +45,8 @@ const CALM_MS = 60_000
 
 /** @throws ParliamentError BAD_REQUEST, CLOSED */
 export function checkLasting({ end }: LoopParts, call: string, options: LastingOptions, more: OptionNames = {}): void {
-  refuseFence(call, options, 'give it the signal of the lock instead')
-  checkCall(call, options, { ttlMs: true, onError: true, ...OF_EVERY_CALL, ...more })
+  const advice = adviceOnLocks(options, 'give it the signal of the lock instead')
+  checkCall(call, options, { ttlMs: true, onError: true, ...OF_EVERY_CALL, ...more }, advice)
   if (options.onError !== undefined) checkFunction('onError', options.onError)
   if (options.deadlineMs !== undefined) deadlineFrom(options.deadlineMs)
   end.signal.throwIfAborted()

@@ -412,7 +412,7 @@ function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: numb
 }
 
 export class KeptLease implements Lease {
-  readonly [IS_LEASE] = true
+  readonly [IS_LEASE]: Lease = this
   readonly id: number
   readonly ttlMs: number
   /** The locks that this lease holds or waits for, by name. */

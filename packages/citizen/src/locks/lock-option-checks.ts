@@ -55,7 +55,7 @@ export interface Wish {
 const OF_LOCK: OptionNames<LockOptions> = {
   ttlMs: true,
   waitMs: true,
-  holdMs: 'rare',
+  holdMs: true,
   mode: true,
   permits: true,
   value: true,

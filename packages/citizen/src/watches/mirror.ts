@@ -9,7 +9,7 @@ import type { WatchEvent } from './watch-event.ts'
 export interface MirrorOptions extends CallOptions {
   /**
    * With `local`, if no majority answers within 3 s, the mirror starts from one voting priest's state, and is not
-   * `inTouch` until a majority confirms it. Default `linearizable`; other levels are ignored.
+   * `inTouch` until a majority confirms it. Default `linearizable`; other levels are refused.
    */
   readonly level?: Level | undefined
 }

@@ -1,6 +1,6 @@
 import { badRequest, isThenable, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.ts'
-import { type CallOptions, checkCall, checkFunction } from '../options.ts'
+import { type CallOptions, checkCall, checkFunction, OF_EVERY_CALL } from '../options.ts'
 import type { KeyMirror, Mirror } from './mirror.ts'
 
 /** Options of `waitFor`. */
@@ -14,11 +14,9 @@ export interface WaitForOptions extends CallOptions {
   readonly deadlineMs?: number | undefined
 }
 
-/**
- * Option names with which a program might try to limit the wait. They are rejected, since ignoring them could make it
- * wait forever.
- */
-const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
+/** Names the way to limit the wait, since the option that looks right, `deadlineMs`, does not. */
+const ADVICE =
+  'Allowed: signal, failFast, and deadlineMs for the first read. To limit the wait, give signal: AbortSignal.timeout(ms).'
 
 /**
  * Opens a new mirror, and waits until its keys satisfy `condition`. Reusing a mirror of the program's would not do: a
@@ -32,12 +30,7 @@ export async function waitFor<Value>(
   options?: WaitForOptions,
 ): Promise<Mirror<Value>> {
   checkFunction('condition', condition)
-  const limit = LIMITS.find((name) => Object(options)[name] !== undefined)
-  if (limit !== undefined)
-    throw badRequest(
-      `waitFor has no option "${limit}": limit the wait with signal: AbortSignal.timeout(ms), since deadlineMs limits only the first read.`,
-    )
-  checkCall('waitFor', options)
+  checkCall('waitFor', options, OF_EVERY_CALL, () => ADVICE)
   const { signal, deadlineMs } = options ?? {}
   const mirror = open({ signal, deadlineMs })
   let holds = false

@@ -127,12 +127,10 @@ export class OpenWatches {
 
   mirror<Value = string>(what: Watched, options: MirrorOptions = {}, conversion?: Conversion<Value>): KeyMirror<Value> {
     const topic = topicFrom(what)
-    const level = options?.level
-    // Any other level is ignored, with a warning.
-    checkCall('mirror', options, {
-      ...OF_EVERY_CALL,
-      ...((level === 'local' || level === 'linearizable') && { level: true }),
-    })
+    checkCall('mirror', options, { level: true, ...OF_EVERY_CALL })
+    const { level = 'linearizable' } = options
+    if (level !== 'local' && level !== 'linearizable')
+      throw badRequest(`level is ${nameValue(level)}: a mirror has only "linearizable" and "local".`)
     const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
@@ -167,6 +165,7 @@ export class OpenWatches {
     options: Pick<WatchOptions, 'signal'> = {},
     onCorrection = () => {},
   ): AsyncIterableIterator<LockEvent, undefined> {
+    checkCall('watchLock', options)
     return this.#follow(KINDS.lock, { lock: name }, options, { ...eventsOfLock(), onCorrection })
   }
 

@@ -3,8 +3,6 @@ import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 import { expectWarnings } from '../../../../testing/warnings.ts'
 
 const LOST = { code: 'LEASE_ENDED', outcome: 'none' }
-/** A call warns only once in a process of the fields `name` and `token`, which are no options of it. */
-const warnedCalls = new Set<string | undefined>()
 
 test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>, string | null]>([
   ['put', (c, o) => c.put('k/a', '2', o), '2'],
@@ -30,7 +28,7 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   ['typed expire', (c, o) => c.json('k/').expire('a', { ...o, ttlMs: null }), '1'],
   ['typed delete', (c, o) => c.json('k/').delete('a', o), null],
   ['typed deletePrefix', (c, o) => c.json('k/').deletePrefix('a', o), null],
-])('%s passes only with a lock that is held', async (what, write, written) => {
+])('%s passes only with a lock that is held', async (_what, write, written) => {
   const { ada, bob, soon, read } = await twoPrograms()
   const lost = await soon(ada.acquire('l'))
   await soon(bob.freeLock('l', { token: lost.token }))
@@ -41,17 +39,13 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
     { lock: lost },
     { name, token },
     { tokens: { l: token } },
-    { ...lock, signal: undefined, lock: lost },
   ])
     await expect(soon(write(ada, options as never))).rejects.toMatchObject(LOST)
-  for (const wrong of [{ lock: null }, { lock: 'l' }, { lock: { tokens: {} } }, { locks: lost }, { token }])
+  for (const wrong of [{ lock: null }, { lock: 'l' }, { lock: { tokens: {} } }, { locks: lost }, { token }, { ...lock, lock: lost }])
     await expect(soon(write(ada, wrong as never))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(await read('k/a')).toBe('1')
   await soon(write(bob, { lock }))
   expect(await read('k/a')).toBe(written)
-  const [call] = what.replace('typed ', '').split(' ')
-  if (!warnedCalls.has(call)) expectWarnings('PAXON_IGNORED_OPTION')
-  warnedCalls.add(call)
 })
 
 test('options that are a lock fence the write, without a warning', async () => {

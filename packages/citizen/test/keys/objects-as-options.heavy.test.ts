@@ -3,13 +3,6 @@ import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
 
 /** Whatever the library hands out may be passed as the options of a call, and often that compiles. */
 
-/** Each call warns only once of each field that it ignores, so their number depends on the tests before. */
-let warn: jest.SpyInstance
-beforeEach(() => {
-  warn = jest.spyOn(process, 'emitWarning').mockImplementation()
-})
-afterEach(() => warn.mockRestore())
-
 type Call = (citizen: Citizen, key: string, options: never) => Promise<unknown>
 
 const WRITES: Record<string, Call> = {
@@ -78,19 +71,23 @@ const [BINDING, REFUSING] = [Object.keys(WRITES).slice(0, 8), Object.keys(WRITES
 test.each(['itself', 'a copy'])('a lease binds the key or is refused: %s', async (form) => {
   const { ada, soon, tryAll } = await setUp()
   const lease = await soon(ada.lease())
-  expect(await tryAll(WRITES, form === 'itself' ? lease : { ...lease, deadlineMs: 5_000 })).toEqual({
+  expect(await tryAll(WRITES, form === 'itself' ? lease : { ...lease })).toEqual({
     ...each(BINDING, { lease: lease.id }),
     ...each(REFUSING, 'BAD_REQUEST'),
   })
-  expect(warn).not.toHaveBeenCalled()
 })
 
 test('an object of the program with an id and a ttlMs is not taken for a lease', async () => {
   const { ada, soon, tryAll } = await setUp()
   const { id } = await soon(ada.lease())
-  expect(await tryAll({ put: WRITES.put as Call }, { id, ttlMs: 5_000 })).toEqual({
-    put: { ttlMs: expect.any(Number) },
-  })
+  expect(await tryAll({ put: WRITES.put as Call }, { id, ttlMs: 5_000 })).toEqual({ put: 'BAD_REQUEST' })
+})
+
+test.each([{ ifAbsent: true }, { ttlMs: 5 }])('a write refuses %j in a copy of a lease or a lock', async (added) => {
+  const { ada, soon, tryAll } = await setUp()
+  const refused = each(Object.keys(WRITES), 'BAD_REQUEST')
+  expect(await tryAll(WRITES, { ...(await soon(ada.lease())), ...added })).toEqual(refused)
+  expect(await tryAll(WRITES, { ...(await soon(ada.acquire('l'))), ...added, dryRun: true })).toEqual(refused)
 })
 
 test('a write refuses a transaction, which it would not be a part of', async () => {
@@ -100,10 +97,11 @@ test('a write refuses a transaction, which it would not be a part of', async () 
     expect(await tryAll(writes, tx)).toEqual(each(Object.keys(writes), 'BAD_REQUEST'))
 })
 
-test('a signal causes a warning that shows its place', async () => {
-  const { ada, soon } = await setUp()
-  await soon(ada.get('k', (await soon(ada.lease())).signal as never))
-  expect(warn.mock.calls.join()).toContain('{ signal }')
+test('other calls refuse a lease, and those that do not write refuse a lock too', async () => {
+  const { ada, soon, tryAll } = await setUp()
+  const { delete: _, deletePrefix: __, ...reads } = OTHERS
+  expect(await tryAll(OTHERS, await soon(ada.lease()))).toEqual(each(Object.keys(OTHERS), 'BAD_REQUEST'))
+  expect(await tryAll(reads, await soon(ada.acquire('l')))).toEqual(each(Object.keys(reads), 'BAD_REQUEST'))
 })
 
 test('no other object gives a key a lifetime, and each call works with it or refuses it', async () => {

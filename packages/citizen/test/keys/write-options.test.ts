@@ -1,14 +1,4 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { termsOf, WRITE_OPTIONS, type WriteCall } from '../../src/keys/write-options.ts'
-
-test('the reference has the table of the code', () => {
-  const page = readFileSync(join(__dirname, '../../../../docs/reference/CALLS.md'), 'utf8').replaceAll('`', '')
-  const rows = Object.entries(WRITE_OPTIONS).map(
-    ([call, { lease, ttlMs, lock }]) => `| ${call} | ${lease} | ${ttlMs} | ${lock === 'takes' ? lock : 'refuses'} |\n`,
-  )
-  expect(page).toContain(`|---|\n${rows.join('')}\n`)
-})
+import { termsOf, type WriteCall } from '../../src/keys/write-options.ts'
 
 test.each<[WriteCall, string, string]>([
   ['cas', 'ttlMs', 'cas(key, { ifVersion, to, ttlMs })'],
@@ -26,6 +16,6 @@ test.each<[WriteCall, string, string]>([
 })
 
 test('a time to live beside a lease is refused', () => {
-  expect(() => termsOf('put', { lease: 1, ttlMs: 1_000 })).toThrow('without the lease')
-  expect(() => termsOf('the second argument of cas', { ttlMs: 1_000 }, 1)).toThrow('without the lease')
+  expect(() => termsOf('put', { lease: 1, ttlMs: 1_000 })).toThrow('give one')
+  expect(() => termsOf('the second argument of cas', { ttlMs: 1_000 }, 1)).toThrow('give one')
 })

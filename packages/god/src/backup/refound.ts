@@ -64,12 +64,12 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
 const OPTIONS: OptionNames<RefoundOptions> = {
   folders: true,
   law: true,
-  rewritePast: 'rare',
+  rewritePast: true,
   secret: true,
-  tls: 'rare',
-  gone: 'rare',
-  network: 'rare',
-  clock: 'rare',
+  tls: true,
+  gone: true,
+  network: true,
+  clock: true,
   ...ISLAND_OPTIONS,
 }
 

@@ -1,7 +1,14 @@
 import { resolve } from 'node:path'
-import { checkOptionsOf } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
-import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
+import {
+  badRequest,
+  checkOptionsOf,
+  definedOf,
+  nameValue,
+  type Optional,
+  type OptionNames,
+  ParliamentError,
+} from '@paxon/wire'
 import { type BackupFile, BackupSource } from './backup-source.ts'
 import { ABOVE_MAX } from './first-number.ts'
 import {

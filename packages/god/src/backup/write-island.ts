@@ -78,12 +78,12 @@ export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions>
   priests: true,
   endLeases: true,
   secrets: true,
-  above: 'rare',
-  disk: 'rare',
-  removeFolder: 'rare',
-  later: 'rare',
-  randomHex: 'rare',
-  unixMs: 'rare',
+  above: true,
+  disk: true,
+  removeFolder: true,
+  later: true,
+  randomHex: true,
+  unixMs: true,
 }
 
 /** Returns the Node.js defaults. */

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { commandLine, ParliamentError } from '@paxon/wire'
+import { checkOptionsOf, commandLine, ParliamentError } from '@paxon/wire'
 import { commandGod } from '../command-god.ts'
 import { waitUntil } from '../wait.ts'
 import { hasGod, pidOfGod } from './folders.ts'
-import { Island, type IslandOptions } from './island.ts'
+import { ISLAND_OPTIONS, Island, type IslandOptions } from './island.ts'
 import { readIsland } from './island-file.ts'
 
 /**
@@ -27,8 +27,10 @@ export interface EndIslandOptions extends Omit<IslandOptions, 'size' | 'port' | 
  * @throws ParliamentError USAGE if there is no island; WRONG_SECRET; UNREACHABLE or OUTCOME_UNKNOWN if not all have
  * exited
  */
-export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIslandOptions): Promise<void> {
-  const { disk, clock } = options
+export async function endIsland(given: EndIslandOptions): Promise<void> {
+  checkOptionsOf('endIsland', given, { ...ISLAND_OPTIONS, deadlineMs: true })
+  const { deadlineMs = DEADLINE_MS, ...options } = given
+  const { disk, network, clock, randomHex, secret } = options
   const endMs = clock.now() + deadlineMs
   const dir = resolve(options.dir)
   const record = readIsland(dir)
@@ -43,7 +45,7 @@ export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIsl
     return await withDeadline(island.endAll(RECONNECT_MS), clock, deadlineMs, late)
   }
   try {
-    await commandGod({ ...options, url: record.god, command: 'down', deadlineMs })
+    await commandGod({ network, clock, randomHex, secret, url: record.god, command: 'down', deadlineMs })
   } catch (error) {
     throw hasGod(disk, dir) ? explainHungGod(error, dir) : error
   }

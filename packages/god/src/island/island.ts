@@ -2,7 +2,15 @@ import { join, resolve } from 'node:path'
 import type { Disk } from '@paxon/ledger'
 import type { Clock, Network } from '@paxon/messenger'
 import type { Founding, Name } from '@paxon/synod'
-import { commandLine, KILL_AFTER_MS, ParliamentError, shellWord, stretch } from '@paxon/wire'
+import {
+  checkOptionsOf,
+  commandLine,
+  KILL_AFTER_MS,
+  type OptionNames,
+  ParliamentError,
+  shellWord,
+  stretch,
+} from '@paxon/wire'
 import type { Logger } from 'pino'
 import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber-server.ts'
 import { God } from '../god.ts'
@@ -89,6 +97,22 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
   readonly roundTripMs?: number | undefined
 }
 
+/** The options that `Island` shares with `endIsland`. */
+export const ISLAND_OPTIONS: OptionNames<Omit<IslandOptions, 'size' | 'port' | 'restarts' | 'launch'>> = {
+  dir: true,
+  site: true,
+  exposure: true,
+  disk: true,
+  network: true,
+  clock: true,
+  chance: true,
+  secret: true,
+  acceptSecrets: true,
+  randomHex: true,
+  logger: true,
+  roundTripMs: true,
+}
+
 /**
  * A parliament on one machine, in one folder: god, and a process for each priest. This is what `parliament up` runs. An
  * operating system lock allows only one god per folder, and is released if god is killed.
@@ -130,6 +154,7 @@ export class Island {
    * @throws ParliamentError USAGE: another god has the folder, the island has another size, or files cannot be read
    */
   constructor(options: IslandOptions) {
+    checkOptionsOf('an Island', options, { ...ISLAND_OPTIONS, size: true, port: true, restarts: true, launch: true })
     this.options = options
     this.dir = resolve(options.dir)
     // Validate before locking, since locking creates a file and a refused call must change nothing.
@@ -159,8 +184,9 @@ export class Island {
     )
     this.priests = names.map((name) => this.processOf(name))
     this.token = options.randomHex(16)
+    const { network, clock, chance, randomHex, secret, acceptSecrets, roundTripMs, logger } = options
     this.god = new God({
-      ...options,
+      ...{ network, clock, chance, randomHex, secret, acceptSecrets, roundTripMs, logger },
       ...(options.site === undefined ? {} : { pages: this.pages(options.site) }),
       names,
       host: ISLAND_HOST,

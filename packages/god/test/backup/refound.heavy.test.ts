@@ -382,7 +382,7 @@ test.each([
   [{ dir: 'island' }, /folders is undefined/],
   [{ folders: 'island/alpha', dir: 'other' }, /folders is the text "island.alpha"/],
   [{ folders: ['island/alpha'], dir: 'other', law: KeyValueLaw }, /law is a function/],
-  [{ folder: ['island/alpha'], dir: 'other' }, /write folders/],
+  [{ folder: ['island/alpha'], dir: 'other' }, /mean folders/],
 ])('a program without types is told which option is wrong: %j', async (options, message) => {
   const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(message) }
   await expect(refound(options as unknown as RefoundOptions)).rejects.toMatchObject(error)

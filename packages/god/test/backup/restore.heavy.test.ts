@@ -142,7 +142,7 @@ test.each([
   [{ file: 'b', dir: 'island', priests: 'ada' }, /priests is the text "ada"/],
   [{ file: 'b', dir: 'island', priests: null }, /priests is null/],
   [{ file: 'b', dir: 'island', endLeases: 'no' }, /endLeases is the text "no"/],
-  [{ file: 'b', dir: 'island', priest: ['ada'] }, /write priests/],
+  [{ file: 'b', dir: 'island', priest: ['ada'] }, /mean priests/],
 ])('a program without types is told which option is wrong: %j', async (options, message) => {
   const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(message) }
   await expect(restore(options as unknown as RestoreOptions)).rejects.toMatchObject(error)

@@ -15,13 +15,7 @@ import {
   NETWORK_CLOSE,
   type Network,
 } from '../network.ts'
-import {
-  DEFAULT_SETTINGS,
-  dialLimitMs,
-  dialledUrl,
-  INVALID_ADDRESS,
-  type WebSocketSettings,
-} from '../websocket/options.ts'
+import { dialLimitMs, dialledUrl, INVALID_ADDRESS, settingsFrom, type WebSocketSettings } from '../websocket/options.ts'
 import { type Knocks, knocksOfThisPage } from './knocks.ts'
 
 /** The part of the platform's `WebSocket` that is used here. Browsers, workers and Node have it. */
@@ -64,7 +58,7 @@ export class BrowserNetwork implements Network {
     knocks = knocksOfThisPage(),
     clock = systemClock,
   ) {
-    this.highWaterBytes = settings.highWaterBytes ?? DEFAULT_SETTINGS.highWaterBytes
+    this.highWaterBytes = settingsFrom(settings).highWaterBytes
     this.socketClass = socketClass
     this.knocks = knocks
     this.clock = clock

@@ -1,3 +1,4 @@
+import { checkOptionsOf, type OptionNames } from '@paxon/wire'
 import { type EndOptions, type Later, MemoryLink, type Way } from './link.ts'
 import type { MemoryListener } from './listener.ts'
 
@@ -19,6 +20,14 @@ export interface MemoryHubOptions {
   readonly kernelBytes?: number
 }
 
+const OPTIONS: OptionNames<MemoryHubOptions> = {
+  later: true,
+  delayMs: true,
+  highWaterBytes: true,
+  rate: true,
+  kernelBytes: true,
+}
+
 /**
  * An in-memory network of hosts, with fault injection on the links between them. Each simulated process uses it through
  * a `MemoryNetwork`. All callbacks run through `later`, which alone determines their order.
@@ -35,6 +44,7 @@ export class MemoryHub {
   private lastPort = 49_151
 
   constructor(options: MemoryHubOptions) {
+    checkOptionsOf('a MemoryHub', options, OPTIONS)
     this.options = options
     this.later = options.later
     this.delayMs = options.delayMs ?? (() => 0)

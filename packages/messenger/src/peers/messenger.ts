@@ -1,5 +1,13 @@
 import { type Identity, type Message, type Name, NOTHING_IN_TRANSIT, type Transit } from '@paxon/synod'
-import { CLOSE, commonVersion, type PeerFrame, type PeerHello, versionsSpoken } from '@paxon/wire'
+import {
+  CLOSE,
+  checkOptionsOf,
+  commonVersion,
+  type OptionNames,
+  type PeerFrame,
+  type PeerHello,
+  versionsSpoken,
+} from '@paxon/wire'
 import type { Clock } from '../clocks.ts'
 import type { CloseReason, DialFailure, Door, Network } from '../network.ts'
 import type { Fault } from './faults.ts'
@@ -44,6 +52,21 @@ export interface MessengerOptions {
   readonly limits?: Partial<MessengerLimits>
 }
 
+const OPTIONS: OptionNames<MessengerOptions> = {
+  network: true,
+  clock: true,
+  random: true,
+  me: true,
+  hello: true,
+  refusalOf: true,
+  onConnected: true,
+  onLost: true,
+  onRejected: true,
+  onFrame: true,
+  onFault: true,
+  limits: true,
+}
+
 const ABSENT: CloseReason = { code: CLOSE.ABSENT, reason: 'this priest is absent' }
 const LEAVING: CloseReason = { code: CLOSE.GOING, reason: 'this priest is leaving' }
 const MOVED: CloseReason = { code: CLOSE.GOING, reason: 'the address of this peer has changed' }
@@ -66,6 +89,7 @@ export class Messenger {
 
   /** @throws RangeError for limits that contradict each other */
   constructor(options: MessengerOptions) {
+    checkOptionsOf('a Messenger', options, OPTIONS)
     this.options = options
     this.limits = messengerLimits(options.limits ?? {})
     const { clock, me, hello, onFrame, onFault } = options

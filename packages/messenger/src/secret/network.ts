@@ -1,4 +1,4 @@
-import { CLOSE, stretch } from '@paxon/wire'
+import { CLOSE, checkOptionsOf, type OptionNames, stretch } from '@paxon/wire'
 import type { Clock } from '../clocks.ts'
 import { ConnectionRateLimit, hostOf } from '../connection-rate-limit.ts'
 import { LogLimit } from '../log-limit.ts'
@@ -48,6 +48,15 @@ export interface AuthenticationOptions {
   readonly onRejected?: (who: RejectedConnection) => void
 }
 
+const OPTIONS: OptionNames<AuthenticationOptions> = {
+  secret: true,
+  clock: true,
+  randomHex: true,
+  mac: true,
+  roundTripMs: true,
+  onRejected: true,
+}
+
 const ONLY_DIALLER_HAS_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
   reason: 'the listening side has no secret: pass the same --secret-file FILE to both sides, or to neither',
@@ -73,6 +82,7 @@ export class AuthenticatedNetwork implements Network {
 
   /** @throws ParliamentError USAGE for a secret that is empty or too short */
   constructor(inner: Network, options: AuthenticationOptions) {
+    checkOptionsOf('an AuthenticatedNetwork', options, OPTIONS)
     this.inner = inner
     this.options = options
     this.keyring = options.secret === null ? null : new Keyring(options.secret, options.mac)

@@ -1,4 +1,4 @@
-import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
+import { checkOptionsOf, definedOf, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Clock } from '../clocks.ts'
 import { LogLimit } from '../log-limit.ts'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.ts'
@@ -153,16 +153,12 @@ export class TlsNetwork implements Network {
   }
 }
 
-const OPTIONS = ['cert', 'key', 'ca', 'allowPlain', 'origins']
+const OPTIONS: OptionNames<TlsOptions> = { cert: true, key: true, ca: true, allowPlain: true, origins: true }
 
-/**
- * Rejects unknown options rather than ignoring them, since a user who sets `rejectUnauthorized` or `pfx` relies on it.
- */
 function checked(options: TlsOptions): TlsOptions {
-  checkOptions('the options of TLS', options, OPTIONS)
-  if (Object.keys(definedOf(options)).every((name) => OPTIONS.includes(name))) return options
-  const why = 'tls may have only cert, key, ca and allowPlain, and the check of certificates cannot be switched off.'
-  throw new ParliamentError('BAD_REQUEST', why)
+  const advice = 'Allowed: cert, key, ca, allowPlain. The check of certificates cannot be switched off.'
+  checkOptionsOf('TLS', options, OPTIONS, () => advice)
+  return options
 }
 
 /**

@@ -22,14 +22,14 @@ import { WebSocketConnection } from './connection.ts'
 import { queueDial } from './dial-queue.ts'
 import { listenForWebSockets } from './listen.ts'
 import { slowLookupText } from './name-lookup.ts'
-import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.ts'
+import { dialLimitMs, dialledUrl, INVALID_ADDRESS, settingsFrom, type WebSocketSettings } from './options.ts'
 
 /** Connections over WebSocket, in Node. One port serves GET requests and all endpoints, which differ by path. */
 export class WebSocketNetwork implements Network {
   private readonly settings: WebSocketSettings
 
   constructor(settings: Optional<WebSocketSettings> = {}) {
-    this.settings = { ...DEFAULT_SETTINGS, ...definedOf(settings) }
+    this.settings = settingsFrom(settings)
   }
 
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {

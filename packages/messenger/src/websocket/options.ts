@@ -1,3 +1,4 @@
+import { checkOptionsOf, definedOf, namesOf, type Optional } from '@paxon/wire'
 import type { DialOptions } from '../network.ts'
 
 /** Settings of Node's WebSocket network. docs/reference/LIMITS.md lists them too. */
@@ -27,12 +28,18 @@ export interface WebSocketSettings {
   readonly arrivingBytesMax: number
 }
 
-export const DEFAULT_SETTINGS: WebSocketSettings = {
+const DEFAULT_SETTINGS: WebSocketSettings = {
   allowOrigins: [],
   highWaterBytes: 1024 * 1024,
   requestTimeoutMs: 5_000,
   frameTimeoutMs: 60_000,
   arrivingBytesMax: 256 * 1024 * 1024,
+}
+
+/** Checks the names of a network's settings, and fills in the defaults. @throws ParliamentError BAD_REQUEST */
+export function settingsFrom(given: Optional<WebSocketSettings>): WebSocketSettings {
+  checkOptionsOf('a WebSocketNetwork', given, namesOf(DEFAULT_SETTINGS))
+  return { ...DEFAULT_SETTINGS, ...definedOf(given) }
 }
 
 export interface DialledUrl {

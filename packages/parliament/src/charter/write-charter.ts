@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { keepOutOfGit } from '@paxon/ledger'
-import { checkOptionsOf, secretWeakness } from '@paxon/messenger'
-import { listOf, ParliamentError } from '@paxon/wire'
+import { secretWeakness } from '@paxon/messenger'
+import { checkOptionsOf, listOf, ParliamentError } from '@paxon/wire'
 import { charterFiles, configOf } from './charter.ts'
 import { type Founder, foundersFrom } from './hosts.ts'
 

@@ -52,8 +52,8 @@ export const webConsole = command({
     )
     await priests.find()
     if (addresses.guessed) sayGuessed()
-    const { secret = null } = access
-    const network = new AuthenticatedNetwork(access.network, { ...access, secret, mac: platformMac })
+    const { secret = null, clock, randomHex } = access
+    const network = new AuthenticatedNetwork(access.network, { secret, clock, randomHex, mac: platformMac })
     const founders = await founderNames(values)
     const { link, close } = await serveConsole({ listen, site, priests, founders, network, dialMs: statusMs })
     const stopTls = tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))

@@ -5,7 +5,7 @@ import { secretFrom } from '../input/secret-file.ts'
 import { openStderrLog } from '../output/logger.ts'
 import { EXIT, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
-import { givenGods, godEnvironment, godSettings, tryEachGod } from '../settings/god.ts'
+import { commandEnvironment, givenGods, godSettings, islandEnvironment, tryEachGod } from '../settings/god.ts'
 
 export const down = command({
   usage: 'down',
@@ -22,14 +22,15 @@ export const down = command({
         `${origins.charter} names priests of "parliament serve", which this command does not end: send each of them SIGTERM, or name the folder of an island with --dir`,
       )
     const log = await openStderrLog({ 'log-level': 'warn', 'log-format': null })
-    const environment = { ...godEnvironment(), ...secretFrom(values['secret-file'], values.url) }
+    const secret = secretFrom(values['secret-file'], values.url)
     const gods = givenGods({ values, origins })
     if (gods !== null) {
       const { tls } = await tlsFilesFrom(values)
       await tryEachGod(gods, values.deadline, (url, deadlines) =>
-        commandGod({ ...environment, ...deadlines, tls, url, command: 'down' }),
+        commandGod({ ...commandEnvironment(), ...secret, ...deadlines, tls, url, command: 'down' }),
       )
-    } else await endIsland({ ...environment, dir: values.dir, deadlineMs: values.deadline, logger: log })
+    } else
+      await endIsland({ ...islandEnvironment(), ...secret, dir: values.dir, deadlineMs: values.deadline, logger: log })
     print(json, { event: 'down' }, 'all have left')
     return EXIT.DONE
   },

@@ -10,7 +10,7 @@ import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
 import { readSecrets } from '../reloading/secrets.ts'
 import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
-import { chamberToken, godEnvironment } from '../settings/god.ts'
+import { chamberToken } from '../settings/god.ts'
 import {
   acceptSecrets,
   countdown,
@@ -127,9 +127,9 @@ export const god = command({
     stops.push(() => ending.abort())
     const done = new Promise<number>((resolve, reject) => {
       const god = new God({
-        ...godEnvironment(),
         ...listen,
-        ...secrets?.value.secrets,
+        secret: secrets?.value.secrets.secret,
+        acceptSecrets: secrets?.value.secrets.acceptSecrets,
         ...pagesOf(values, () => god, secrets !== null),
         tls: tlsFiles.tls,
         urls: servesHttps(values) ? [String(values.chamber)] : [],

@@ -15,7 +15,7 @@ import { readSecrets } from '../reloading/secrets.ts'
 import { runningCommand } from '../running-command.ts'
 import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
 import { exposureFrom, exposureSettings } from '../settings/exposure.ts'
-import { godEnvironment } from '../settings/god.ts'
+import { islandEnvironment } from '../settings/god.ts'
 import { checkLaw } from '../settings/law-module.ts'
 import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.ts'
 import { ISLAND, islandDir } from '../settings/priests.ts'
@@ -61,8 +61,9 @@ export const up = command({
     const site = chamberSite()
     if (site === undefined) log.warn(NO_SITE)
     const island = new PausingIsland({
-      ...godEnvironment(),
-      ...secrets?.value.secrets,
+      ...islandEnvironment(),
+      secret: secrets?.value.secrets.secret,
+      acceptSecrets: secrets?.value.secrets.acceptSecrets,
       dir: values.dir,
       ...exposure,
       port: values.port,

@@ -78,7 +78,7 @@ export class PaxonProvider {
     citizen: Citizen,
     options: { readonly prefix?: string | undefined; readonly json?: boolean | undefined } = {},
   ) {
-    checkAdapter('a PaxonProvider', citizen, options, { prefix: true, json: 'rare' })
+    checkAdapter('a PaxonProvider', citizen, options, { prefix: true, json: true })
     this.#isJson = options.json ?? false
     this.#citizen = citizen
     this.#prefix = options.prefix ?? 'flags/'

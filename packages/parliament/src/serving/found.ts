@@ -1,12 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom } from '@paxon/citizen'
 import { type Access, commandGod, type PriestAnswer } from '@paxon/god'
-import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, type TlsTrust } from '@paxon/messenger'
-import { badRequest, checkMs, nameValue, ParliamentError, type Problem, roundTripFrom, stretch } from '@paxon/wire'
+import { isLoopback, TlsNetwork, type TlsTrust } from '@paxon/messenger'
+import {
+  badRequest,
+  checkMs,
+  checkOptionsOf,
+  nameValue,
+  type OptionNames,
+  ParliamentError,
+  type Problem,
+  roundTripFrom,
+  stretch,
+} from '@paxon/wire'
 import { readCharter } from '../charter/charter.ts'
 import type { Founder } from '../charter/hosts.ts'
 import { timesOf } from '../scaled-timeouts.ts'
-import { godEnvironment } from '../settings/god.ts'
+import { commandEnvironment, godEnvironment } from '../settings/god.ts'
 import { countdown } from '../settings/shared-flags.ts'
 import { askStatus, statusIn } from '../survey/ask-all-priests.ts'
 import { examine } from '../survey/examine.ts'
@@ -31,10 +41,10 @@ export interface FoundOptions {
 
 const OPTIONS: OptionNames<FoundOptions> = {
   charter: true,
-  at: 'rare',
-  tls: 'rare',
+  at: true,
+  tls: true,
   deadlineMs: true,
-  roundTripMs: 'rare',
+  roundTripMs: true,
   onWaiting: true,
 }
 
@@ -188,7 +198,8 @@ async function askGod(
   const names = founders.map(({ name }) => name)
   const url = answers.find((answer) => statusIn(answer)?.name === names[0])?.url ?? ''
   try {
-    await commandGod({ ...access, network: godEnvironment().network, url, command: 'found', names, deadlineMs })
+    const { secret, tls } = access
+    await commandGod({ ...commandEnvironment(), secret, tls, url, command: 'found', names, deadlineMs })
     return null
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error

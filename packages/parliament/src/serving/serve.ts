@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
-import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
+import { isLoopback, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
   EXIT_USAGE,
   nodeEnvironment,
@@ -13,7 +13,15 @@ import {
   silentLog,
   stoppedFile,
 } from '@paxon/priest'
-import { badRequest, checkMs, nameValue, ParliamentError } from '@paxon/wire'
+import {
+  badRequest,
+  checkFields,
+  checkMs,
+  checkOptionsOf,
+  nameValue,
+  type OptionNames,
+  ParliamentError,
+} from '@paxon/wire'
 import { type Charter, OLD_SECRET, readCharter } from '../charter/charter.ts'
 import { type TlsFiles, tlsFilesFrom } from '../reloading/certificates.ts'
 import { followFiles } from '../reloading/follow-files.ts'
@@ -88,13 +96,13 @@ const OPTIONS: OptionNames = {
   charter: true,
   host: true,
   dir: true,
-  at: 'rare',
+  at: true,
   allowPlain: true,
   allowOrigins: true,
   tlsNames: true,
   certificateLifetimeMs: true,
-  takeOverMs: 'rare',
-  files: 'rare',
+  takeOverMs: true,
+  files: true,
 }
 
 const FILES: OptionNames<NonNullable<ServeOptions['files']>> = {
@@ -152,8 +160,9 @@ export async function serve(options: ServeOptions): Promise<Serving> {
     done,
     ready: (how) => priest.ready(how).catch((error) => Promise.reject(failure() ?? error)),
     leave: async (how) => {
+      const leaving = priest.leave(how)
       close()
-      await priest.leave(how)
+      await leaving
     },
   }
 }
@@ -162,7 +171,7 @@ export async function serve(options: ServeOptions): Promise<Serving> {
 export async function prepareServing(options: ServeOptions) {
   checkOptionsOf('serve', options, OPTIONS)
   const { charter: folder, host, dir = DATA, allowOrigins = [], files = {}, log = silentLog, roundTripMs } = options
-  checkOptionsOf('`files` of serve', files, FILES, { what: 'the files of serve' })
+  checkFields('the files of serve', files, FILES)
   for (const [name, text] of Object.entries({ charter: folder, host: host ?? '', dir }))
     if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a string.`)
   const { takeOverMs = cluster.isWorker ? TAKE_OVER_MS : 0 } = options

@@ -11,13 +11,19 @@ import { countdown, deadline, roundTrip, secretFile } from './shared-flags.ts'
 import { tlsCa } from './tls.ts'
 import { parliamentUrl } from './url.ts'
 
-/** Returns the real disk, network, clock and randomness for god and for commands sent to it. */
-export const godEnvironment = () => ({
-  disk: new NodeDisk(),
+/** Returns the real network, clock and randomness for a command to god. */
+export const commandEnvironment = () => ({
   network: new WebSocketNetwork(),
   clock: systemClock,
-  chance: Math.random,
   randomHex: nodeRandomHex,
+})
+
+/** Returns the real surroundings of an island. */
+export const islandEnvironment = () => ({ ...commandEnvironment(), disk: new NodeDisk(), chance: Math.random })
+
+/** Returns the real surroundings of a command that asks priests, with its name for them. */
+export const godEnvironment = () => ({
+  ...islandEnvironment(),
   client: { ...thisProgram(), name: runningCommand.name, release: RELEASE },
 })
 

@@ -74,13 +74,6 @@ async function setUp() {
   return { ada, bodiesOf, given: { lease, ttlMs: 5_000, lock, keepLease: true, keepTtl: true } }
 }
 
-// A call warns that it drops an option only the first time, which may be in any of these tests.
-beforeAll(() => void jest.spyOn(process, 'emitWarning').mockImplementation(() => {}))
-afterEach(() => {
-  for (const [, options] of jest.mocked(process.emitWarning).mock.calls)
-    expect(options).toEqual({ code: 'PAXON_IGNORED_OPTION' })
-})
-
 test.each(Object.entries(WRITES))('%s', async (call, write) => {
   const { ada, bodiesOf, given } = await setUp()
   const own = call.startsWith('update') ? ['keepLease'] : call === 'put of atomically' ? ['keepTtl'] : []
@@ -123,8 +116,8 @@ test('each call does with each option what the reference says', async () => {
       const bodies = await sent(name)
       if (bodies === 'BAD_REQUEST') return 'refuses'
       if (needed.includes(name)) return 'needs'
-      if (bodies === (await sent())) return 'drops'
-      const hasNoChoice = call === 'put of atomically' || cells[0] !== 'takes'
+      if (bodies === (await sent())) return 'ignores'
+      const hasNoChoice = cells[0] !== 'takes'
       const yields = name === 'ttlMs' && !hasNoChoice && (await sent('ttlMs', 'lease')) === 'BAD_REQUEST'
       return yields ? 'takes without a lease' : 'takes'
     }

@@ -18,7 +18,7 @@ import { writeCharter } from '../../src/charter/write-charter.ts'
 import { ownCertificate } from '../../src/reloading/own-certificate.ts'
 import { found } from '../../src/serving/found.ts'
 import type { ServeOptions, Serving } from '../../src/serving/serve.ts'
-import { godEnvironment } from '../../src/settings/god.ts'
+import { commandEnvironment } from '../../src/settings/god.ts'
 import { machines } from './machines.ts'
 import { Terminal } from './terminal.ts'
 
@@ -70,7 +70,7 @@ test('the commands: found waits for a founder, and after a loss of all disks the
 test('a misspelt name among the files is refused', async () => {
   const { start } = await machines(1)
   const files: object = { right: 'rights.json' }
-  await expect(start('alpha', { files })).rejects.toMatchObject(refusal('BAD_REQUEST', /"right".*write rights/))
+  await expect(start('alpha', { files })).rejects.toMatchObject(refusal('BAD_REQUEST', /"right".*mean rights/))
 })
 
 test('two founds make one parliament; a lost disk is readmitted, a new name only learns, and found changes nothing', async () => {
@@ -78,7 +78,7 @@ test('two founds make one parliament; a lost disk is readmitted, a new name only
   const [alpha, beta, gamma] = await Promise.all([start('alpha'), start('beta'), start('gamma')])
   const { secret, authorities: ca, founders } = readCharter(charter)
   const names = founders.map(({ name }) => name)
-  const atBeta = { ...godEnvironment(), ...WAIT, url: urlOf('beta'), secret, tls: { ca } }
+  const atBeta = { ...commandEnvironment(), ...WAIT, url: urlOf('beta'), secret, tls: { ca } }
   const [first, second] = await Promise.all([
     found({ charter }),
     found({ charter }),
@@ -175,7 +175,7 @@ test("nothing is founded by another charter, by a service's secret, or while an 
       .finally(() => citizen.close())
   })
   const names = [nameOf('alpha'), nameOf('beta')]
-  const command = commandGod({ ...godEnvironment(), ...WAIT, ...as, url: urlOf('alpha'), command: 'found', names })
+  const command = commandGod({ ...commandEnvironment(), ...WAIT, ...as, url: urlOf('alpha'), command: 'found', names })
   await expect(command).rejects.toMatchObject({ code: 'WRONG_SECRET' })
   await expect(found({ charter, at: urlOf('delta'), deadlineMs: 1 })).rejects.toMatchObject({ code: 'UNREACHABLE' })
   expect([alpha, beta].map(isUnfounded)).toEqual([true, true])

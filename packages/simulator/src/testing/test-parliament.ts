@@ -1,10 +1,18 @@
 import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
 import { God, ISLAND_NAMES, nodeRandomHex } from '@paxon/god'
 import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
-import { checkOptionsOf, systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
-import { badRequest, nameValue, type OptionNames, ParliamentError, type PriestStatus, writeUrl } from '@paxon/wire'
+import {
+  badRequest,
+  checkOptionsOf,
+  nameValue,
+  type OptionNames,
+  ParliamentError,
+  type PriestStatus,
+  writeUrl,
+} from '@paxon/wire'
 import { Cuts } from './cuts.ts'
 import { TestPriest, type TestPriestOptions } from './test-priest.ts'
 
