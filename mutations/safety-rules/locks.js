@@ -55,6 +55,11 @@ export const LOCKS = [
   },
   pastFault('nested-release'),
   {
+    name: 'shutdown-frees-busy-lock',
+    edit: ['packages/citizen/src/locks/lease-renewer.ts', 'claimsInUse(lease).length === 0', 'true'],
+    test: ['packages/citizen/test/locks/shutdown.heavy.test.ts', 'outlasts the shutdown'],
+  },
+  {
     name: 'shared-token',
     edit: [LAW_LOCKS, ' || (!first.shared && lock.holders.at(-1)?.token === now.number)', ''],
     also: [[LAW_LOCKS, 'last.shared || earlier.token < last.token', 'true']],

@@ -866,8 +866,10 @@ export class Citizen implements Record<StepName, unknown> {
    * or `deadlineMs` if that is shorter. In order:
    * 1. A running `consume` batch gets a quarter of that time to commit.
    * 2. The signals of locks and leases abort, and new calls reject with `CLOSED`.
-   * 3. Pending calls finish. Iterations and work under a lock are not awaited.
-   * 4. All locks are released, all leases are ended, and the citizen closes.
+   * 3. Pending calls and the functions that hold locks get until three quarters of that time to end. Iterations are
+   *    not awaited.
+   * 4. Locks are released, leases are ended, and the citizen closes. A lock whose function is still running stays until
+   *    its `ttlMs` has passed. So do not await the shutdown inside such a function.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */

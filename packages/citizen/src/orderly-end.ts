@@ -5,7 +5,7 @@ import type { LeaseRenewer } from './locks/lease-renewer.ts'
 import { atMost } from './signals.ts'
 import { yielding } from './yielding.ts'
 
-/** The fraction of the shutdown time that calls in flight get. The rest is reserved for ending the leases. */
+/** The fraction of the shutdown time for calls in flight and work under locks. The rest is for ending the leases. */
 const FOR_CALLS = 3 / 4
 /**
  * The fraction of the shutdown time for `consume` calls to finish their current batches. This phase comes first, while
@@ -61,7 +61,10 @@ export class OrderlyEnd {
     return await next(Math.max(1, deadlineAt - clock.now()))
   }
 
-  /** Waits for the calls in flight while the leases are still renewed, and then ends the leases. Never rejects. */
+  /**
+   * Waits for the calls in flight and the work under locks while the leases are still renewed, and then ends the leases.
+   * Never rejects.
+   */
   async run(calls: PendingCalls, leases: LeaseRenewer, deadlineMs: number): Promise<void> {
     const clock = this.#clock
     this.#isEnding = true
@@ -73,7 +76,7 @@ export class OrderlyEnd {
         stopTimer()
         resolve()
       }
-      void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.#hurry))
+      void Promise.allSettled([...this.#begun, leases.whenUnused()]).then(() => calls.whenSettled(this.#hurry))
     })
     // Fail the remaining calls first. Writes pass in order, so a stuck one would block the requests that end the
     // leases.

@@ -49,6 +49,7 @@ export class OwnPlace implements Claim {
   onTaken: (() => void) | null = null
   /** Called when the lock is lost for any reason. */
   onLost: (() => void) | null = null
+  onUnused: (() => void) | null = null
   /**
    * The decree that put this request in the lock's queue. A lock's token is the number of the decree that granted it.
    * So a token lower than this was granted to an earlier request, and is ignored.
@@ -63,13 +64,19 @@ export class OwnPlace implements Claim {
    * this shows that the lock is already gone.
    */
   #stolenIn = 0
+  readonly #isForWork: boolean
   #whyLost: ParliamentError | null = null
   #loss: AbortController | null = null
 
-  constructor(name: string, lease: KeptLease, call = 'a lock') {
+  constructor(name: string, lease: KeptLease, isForWork: boolean, call = 'a lock') {
+    this.#isForWork = isForWork
     this.name = name
     this.lease = lease
     this.call = call
+  }
+
+  get isInUse(): boolean {
+    return this.#isForWork && this.token !== null && !this.isLeaving
   }
 
   get isLost(): boolean {

@@ -10,7 +10,9 @@ import {
   readEndAnswer,
   readLeaseAnswer,
   readRenewAnswer,
+  readUnlockAnswer,
   renewQuestion,
+  unlockBody,
 } from '@paxon/law'
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import { badRequest, endsCall, nameValue, type OptionNames, type ParliamentError, repeatsRelease } from '@paxon/wire'
@@ -40,6 +42,10 @@ export interface LeaseOptions extends CallOptions {
 export interface Claim {
   /** The kind of call that requested the lock, such as "a lock". */
   readonly call: string
+  /** Whether a function of the program, such as the work of `lock`, holds the lock and has not ended. */
+  readonly isInUse: boolean
+  /** Called when the lock is no longer in use. */
+  onUnused: (() => void) | null
   /** Called when a renewal shows that the lease holds the lock. */
   held(token: number): void
   /**
@@ -323,15 +329,29 @@ export class LeaseRenewer {
     for (const lease of this.#kept) this.#lose(lease, why)
   }
 
-  /** Calls `close`, and ends the leases so that nobody has to wait for them to expire. Never rejects. */
+  /** Resolves when the functions that hold locks now have ended. */
+  async whenUnused(): Promise<void> {
+    const inUse = [...this.#kept, ...this.#leaving.keys()].flatMap(claimsInUse)
+    await Promise.all(inUse.map((claim) => new Promise<void>((resolve) => Object.assign(claim, { onUnused: resolve }))))
+  }
+
+  /**
+   * Calls `close`, and ends the leases so that nobody has to wait for them to expire. Never rejects.
+   *
+   * A lease with a lock in use is left to expire, or the next holder would work beside the present one. Its other locks
+   * are released one by one.
+   */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
     const leases = [...this.#kept, ...this.#ending, ...this.#leaving.keys()]
     this.close(why)
     // A spare lease blocks nobody, so its end is not worth waiting through an outage.
-    const spareMs = Math.min(deadlineMs, this.#calls.times().firstTimeoutMs)
-    const ends = leases.map((lease) =>
-      this.end(lease, lease.isIdle && !lease.isInDoubt ? { deadlineMs: spareMs, failFast: true } : { deadlineMs }),
-    )
+    const spare = { deadlineMs: Math.min(deadlineMs, this.#calls.times().firstTimeoutMs), failFast: true }
+    const ends = leases.flatMap((lease) => {
+      if (claimsInUse(lease).length === 0)
+        return this.end(lease, lease.isIdle && !lease.isInDoubt ? spare : { deadlineMs })
+      const unused = [...lease.claims].filter(([, { isInUse }]) => !isInUse)
+      return unused.map(([name]) => unlock(this.#calls, lease, name, { deadlineMs }))
+    })
     await Promise.allSettled(ends)
   }
 
@@ -399,6 +419,16 @@ export class LeaseRenewer {
     return msSince(renewedAt, this.#clock)
   }
 }
+
+const claimsInUse = ({ claims }: KeptLease): Claim[] => [...claims.values()].filter(({ isInUse }) => isInUse)
+
+/** Takes `lease` off the holders and waiters of a lock. @returns whether it was among them */
+export const unlock = (calls: LawCalls, lease: KeptLease, name: string, limits: CallOptions): Promise<boolean> =>
+  calls.petition(
+    () => encode(() => unlockBody(name, lease.id), {}),
+    restingOn(vital(limits), lease[PREMISES]),
+    ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
+  )
 
 /**
  * Explains, for an error message, why a lease was not renewed. Renewals are sent every quarter of the TTL. If ours were

@@ -48,6 +48,8 @@ export interface Wish {
   readonly permits: number
   readonly value: string
   readonly limits: CallOptions
+  /** Whether the lock is for a function of the program, and is released when that ends. False for `acquire`. */
+  readonly isForWork: boolean
   /** Set if the lock is for a long-running call such as `lead`. `onQueued` is called when the request has to wait. */
   readonly lasting?: { readonly call: string; onQueued(): void }
 }
@@ -95,6 +97,7 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     permits,
     value,
     limits: { signal, deadlineMs, failFast },
+    isForWork: true,
   }
 }
 

@@ -1,19 +1,19 @@
-import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
+import { lockBody, readLockAnswer, shareBody, stealBody } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.ts'
 import { onAbort } from '../calls/sending-and-retries.ts'
-import { stepOf, vital } from '../deadline.ts'
+import { stepOf } from '../deadline.ts'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.ts'
 import { abortedError, ttlTooShortError } from '../errors.ts'
 import type { CallOptions } from '../options.ts'
-import { PREMISES, restingOn } from '../premises.ts'
+import { restingOn } from '../premises.ts'
 import { atMost } from '../signals.ts'
 import type { OpenWatches, PlaceEvent } from '../watches/watch.ts'
 import type { CallTicket } from './call-order.ts'
 import { type HeldLock, OwnLock, OwnPlace } from './held-lock.ts'
 import { Leaders } from './leaders.ts'
-import { BEGINNINGS_MAX, type KeptLease, type LeaseRenewer } from './lease-renewer.ts'
+import { BEGINNINGS_MAX, type KeptLease, type LeaseRenewer, unlock } from './lease-renewer.ts'
 import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.ts'
 
 type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
@@ -51,7 +51,7 @@ export class LockTaker {
 
   /** @returns null if others held the lock for `waitMs` */
   async acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
-    return await this.take(wishFrom(this.#calls.times(), name, options))
+    return await this.take({ ...wishFrom(this.#calls.times(), name, options), isForWork: false })
   }
 
   /**
@@ -81,7 +81,8 @@ export class LockTaker {
   unclaimed(lease: KeptLease, name: string): void {
     // Unlock only if a request of this lease went unanswered (`isInDoubt`). Otherwise we have already unlocked, and the
     // renewal's answer is just out of date.
-    if (lease.isInDoubt) this.#unlock(lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
+    if (lease.isInDoubt)
+      unlock(this.#calls, lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
   }
 
   /**
@@ -112,7 +113,7 @@ export class LockTaker {
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
     const { shared, lease } = await this.#join(wish)
-    const place = new OwnPlace(name, lease, wish.lasting?.call)
+    const place = new OwnPlace(name, lease, wish.isForWork, wish.lasting?.call)
     place.onLost = () => this.leaders.ended(place)
     lease.claims.set(name, place)
     this.#leases.use(lease)
@@ -234,10 +235,11 @@ export class LockTaker {
     // Ask the lease too. Locks are told of a loss one by one, and an earlier one's listener may be releasing this one.
     const wasHeld = !place.isLost && lease.keepsLocks
     place.isLeaving = true
+    place.onUnused?.()
     // Wait for the answer no longer than the lease has left.
     const limits = { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }
     try {
-      return !place.isTaken && (await this.#unlock(lease, name, limits)) && wasHeld
+      return !place.isTaken && (await unlock(this.#calls, lease, name, limits)) && wasHeld
     } catch (error) {
       this.leaders.ended(place)
       this.#freeLater(shared, lease, name)
@@ -260,16 +262,8 @@ export class LockTaker {
     if (names.size > 1)
       this.#track(
         name,
-        this.#leases.untilAnswered((limits) => this.#unlock(lease, name, limits)),
+        this.#leases.untilAnswered((limits) => unlock(this.#calls, lease, name, limits)),
       )
-  }
-
-  #unlock(lease: KeptLease, name: string, limits: CallOptions): Promise<boolean> {
-    return this.#calls.petition(
-      () => encode(() => unlockBody(name, lease.id), {}),
-      restingOn(vital(limits), lease[PREMISES]),
-      ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
-    )
   }
 
   /**

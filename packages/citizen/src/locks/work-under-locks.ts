@@ -43,13 +43,13 @@ export type UntypedName = string & readonly string[]
 export type UntypedWork<T> = ((held: HeldLock & HeldLocks) => T | Promise<T>) & object
 
 export async function underLock<T>(
-  { locks }: LockParts,
+  { calls, locks }: LockParts,
   name: string,
   work: Work<HeldLock, T>,
   options?: LockOptions,
 ): Promise<T> {
   checkFunction('work', work)
-  const held = await locks.acquire(name, options)
+  const held = await locks.take(wishFrom(calls.times(), name, options))
   if (held === null) throw lockedError(name, options?.waitMs ?? 0)
   const ending = await endingOf(work, held)
   return resultOf(ending, (await held.release()) ? undefined : held)

@@ -291,13 +291,13 @@ describe('end', () => {
     expect(mails.length).toBeLessThan(60)
   })
 
-  test('by `await using` aborts a batch that takes over a quarter of its time', async () => {
+  test('by `await using` aborts a batch that takes over a quarter of its time, and waits for its handler', async () => {
     const { island, ada, soon, consume, send, errors, onError, read } = await withMailer(1)
     const consuming = consume(send(4_000), { onError })
     await island.pass(100)
     const begunAt = island.clock.now()
     await soon(ada[Symbol.asyncDispose]())
-    expect(Math.round((island.clock.now() - begunAt) / 500)).toBe(5)
+    expect(Math.round((island.clock.now() - begunAt) / 500)).toBe(8)
     await soon(consuming)
     expect([await read('count'), errors]).toMatchObject([null, [{ code: 'CLOSED' }]])
   })
