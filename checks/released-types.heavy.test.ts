@@ -33,7 +33,13 @@ const folder = mkdtempSync(join(cache, 'paxon-types-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 /** Errors in test doubles and subclasses that this version accepts. The changelog has the step for each. */
-const INTENDED = [/Property 'list' is missing in type /, /Property 'invalid' is missing in type 'Mirror</]
+const INTENDED = [
+  /Property 'list' is missing in type /,
+  /Property 'invalid' is missing in type 'Mirror</,
+  /Property '\[Symbol.dispose\]' is missing .* 'Omit<Mirror</,
+  /Property '\[Symbol.asyncDispose\]' is missing .* 'Omit<(Consuming|KeyHistory|Serving),/,
+  /Property '\[Symbol.asyncDispose\]' is missing in type 'AsyncIterableIterator<(Leader|WatchEvent)\b/,
+]
 
 function releasedTypes(): string {
   const to = mkdtempSync(join(folder, 'released-'))

@@ -17,6 +17,9 @@ class FakeMirror<Value> extends Map<string, Value> implements Mirror<Value> {
   onChange() { return () => {} }
   onTouch() { return () => {} }
   close() {}
+  // These two are steps of the changelog.
+  invalid = new Set<string>()
+  ;[Symbol.dispose]() {}
 }
 type Calls = 'get' | 'put' | 'putAll' | 'delete' | 'deletePrefix' | 'cas' | 'update' | 'register' | 'atomically' | 'in'
   | 'list' | 'page' | 'watch' | 'mirror'

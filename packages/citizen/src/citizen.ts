@@ -97,7 +97,7 @@ import type { HistoryOptions, KeyHistory } from './watches/history.ts'
 import type { Mirror, MirrorOptions } from './watches/mirror.ts'
 import type { PastEntry, PastOptions } from './watches/past.ts'
 import { type WaitForOptions, waitFor } from './watches/wait-for.ts'
-import type { LockEvent, WatchOptions } from './watches/watch.ts'
+import type { LockEvent, Watching, WatchOptions } from './watches/watch.ts'
 import type { WatchEvent } from './watches/watch-event.ts'
 import { yielding, yieldingItems } from './yielding.ts'
 
@@ -504,7 +504,7 @@ export class Citizen implements Record<StepName, unknown> {
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
    */
-  leaders(name: string, options?: CallOptions): AsyncIterableIterator<Leader | null> {
+  leaders(name: string, options?: CallOptions): AsyncIterableIterator<Leader | null> & AsyncDisposable {
     return yieldingItems(this.#parts.clock, this.#parts.locks.leaders.follow(name, options))
   }
 
@@ -579,7 +579,7 @@ export class Citizen implements Record<StepName, unknown> {
    *   if (event.kind === 'change') console.log(event.changes)
    * }
    */
-  watch(what: Watched, options?: WatchOptions): AsyncIterableIterator<WatchEvent, undefined> {
+  watch(what: Watched, options?: WatchOptions): Watching<WatchEvent> {
     return this.#parts.watches.watch(what, options)
   }
 
@@ -644,7 +644,7 @@ export class Citizen implements Record<StepName, unknown> {
    * Yields who holds a lock, initially and after each change.
    * @internal
    */
-  watchLock(name: string, options?: Pick<WatchOptions, 'signal'>): AsyncIterableIterator<LockEvent, undefined> {
+  watchLock(name: string, options?: Pick<WatchOptions, 'signal'>): Watching<LockEvent> {
     return this.#parts.watches.watchLock(name, options)
   }
 

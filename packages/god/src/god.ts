@@ -349,6 +349,11 @@ export class God {
     if (listening !== null) await new Promise<void>((resolve) => listening.close(resolve))
   }
 
+  /** Calls `close` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
   /** Handles a new connection. Its first frame shows whether it is a priest or a CLI command. */
   private readonly greet = (connection: Connection): void => {
     const { helloMs } = this.times

@@ -37,7 +37,7 @@ import type { Watched } from '../options.ts'
 import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.ts'
 import type { Mirror, MirrorOptions } from '../watches/mirror.ts'
 import { type WaitForOptions, waitFor } from '../watches/wait-for.ts'
-import { converted, topicFrom, type WatchOptions } from '../watches/watch.ts'
+import { converted, topicFrom, type Watching, type WatchOptions } from '../watches/watch.ts'
 import type { WatchEvent } from '../watches/watch-event.ts'
 import { yielding, yieldingItems } from '../yielding.ts'
 import {
@@ -287,10 +287,7 @@ export class JsonKeys<Input, Output = Input> {
    * Watches the keys, by default all.
    * @throws InvalidValue in the loop, in place of an event with an invalid value. With `onInvalid` it is skipped.
    */
-  watch(
-    what?: Watched,
-    options?: WatchOptions,
-  ): AsyncIterableIterator<WatchEvent<Output, JsonChange<Output>>, undefined> {
+  watch(what?: Watched, options?: WatchOptions): Watching<WatchEvent<Output, JsonChange<Output>>> {
     return converted(this.#parts.watches.watch(this.#topic(what), options), (event) => this.#reader.event(event))
   }
 

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import { badRequest, checkOptionsOf, cursorOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { abortedError, closedError } from '../errors.ts'
 import { get } from '../keys/get-and-delete.ts'
@@ -59,6 +60,8 @@ export interface Consuming extends Promise<void> {
    * @throws ParliamentError `ABORTED` if the batch was not committed, or the error that `consume` rejects with
    */
   readonly end?: (options?: { readonly deadlineMs?: number | undefined }) => Promise<void>
+  /** Calls `end` at the end of an `await using` block, unless the call has already rejected. */
+  [Symbol.asyncDispose](): Promise<void>
 }
 
 /**
@@ -78,12 +81,14 @@ export function consume(
   ready.promise.catch(() => {})
   const checkAndRun = async () =>
     await run(parts, job, orderFrom(parts, name, what, handle, options), options, ready.resolve)
+  let hasFailed = false
   const ended = yielding(parts.clock, outsideRuns(checkAndRun)).then(
     () => {
       const signal = [options.signal, job.signal].find((each) => each?.aborted)
       ready.reject(signal === undefined ? closedError('none') : abortedError(signal, 'none'))
     },
     (error) => {
+      hasFailed = true
       ready.reject(error)
       throw error
     },
@@ -94,7 +99,9 @@ export function consume(
     checkOptionsOf('the end of a consumer', own, { deadlineMs: true })
     await finish(parts, job, name, ended, parts.calls.deadlineMs(Object(own).deadlineMs ?? options.deadlineMs))
   }
-  return Object.assign(ended, { ready: ready.promise, end })
+  // A block that has awaited the failure would otherwise throw it twice, wrapped in a `SuppressedError`.
+  const dispose = async () => (hasFailed ? undefined : await end())
+  return Object.assign(ended, { ready: ready.promise, end, [Symbol.asyncDispose]: dispose })
 }
 
 async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<void>, deadlineMs: number) {

@@ -3,7 +3,7 @@ import { RESTORED_FROM } from '../connection/last-seen.ts'
 import { limitsIn } from '../deadline.ts'
 import { type CallOptions, checkCall } from '../options.ts'
 import type { Premise } from '../premises.ts'
-import type { LockEvent, OpenWatches } from '../watches/watch.ts'
+import type { LockEvent, OpenWatches, Watching } from '../watches/watch.ts'
 import type { OwnPlace } from './held-lock.ts'
 import { checkLockName } from './lock-option-checks.ts'
 
@@ -49,7 +49,7 @@ export class Leaders {
     this.#wakers.clear()
   }
 
-  follow(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
+  follow(name: string, options: CallOptions = {}): Watching<Leader | null> {
     let watched: LockEvents | null = null
     let isEnded = false
     const leaders = this.#leadersAmong(name, () => {

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, type Level, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.ts'
@@ -48,6 +49,8 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   onTouch(listener: (inTouch: boolean) => void): () => void
   /** Stops updating the map, which keeps its last values. */
   close(): void
+  /** Calls `close` at the end of a `using` or `await using` block. */
+  [Symbol.dispose](): void
 }
 
 /** How a key of a mirror has changed. */
@@ -178,6 +181,10 @@ export class KeyMirror<Value> implements Mirror<Value> {
         : new ParliamentError('CLOSED', 'The mirror was closed before it was ready.', 'none'),
     )
     this.#ending.resolve()
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
   }
 
   get size(): number {

@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import {
   EMPTY_QUESTION,
   type Holder,
@@ -62,6 +63,9 @@ export interface PlaceEvent extends LockEvent {
   readonly mayBeOld?: boolean
 }
 
+/** The events of a watch. It ends when its loop or its `await using` block is left. */
+export type Watching<Event> = AsyncIterableIterator<Event, undefined> & AsyncDisposable
+
 export interface WatchesOptions {
   readonly feed: WatchFeed
   readonly clock: Clock
@@ -86,11 +90,7 @@ export class OpenWatches {
   }
 
   /** @param onCorrection called as soon as a priest says that the events so far may have been wrong */
-  watch(
-    what: Watched,
-    options: WatchOptions = {},
-    onCorrection = () => {},
-  ): AsyncIterableIterator<WatchEvent, undefined> {
+  watch(what: Watched, options: WatchOptions = {}, onCorrection = () => {}): Watching<WatchEvent> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
     return this.#follow(RELAYED in options ? KINDS.relayed : KINDS.changes, topic, options, {
@@ -160,11 +160,7 @@ export class OpenWatches {
     })
   }
 
-  watchLock(
-    name: string,
-    options: Pick<WatchOptions, 'signal'> = {},
-    onCorrection = () => {},
-  ): AsyncIterableIterator<LockEvent, undefined> {
+  watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}, onCorrection = () => {}): Watching<LockEvent> {
     checkCall('watchLock', options)
     return this.#follow(KINDS.lock, { lock: name }, options, { ...eventsOfLock(), onCorrection })
   }
@@ -275,7 +271,7 @@ export const latestDecree = (inquiry: LawCalls['inquiry'], options: Parameters<t
 export function converted<From, To>(
   events: AsyncIterableIterator<From, undefined>,
   convert: (event: From) => Promise<To>,
-): AsyncIterableIterator<To, undefined> {
+): Watching<To> {
   return {
     async next() {
       const next = await events.next()
@@ -289,6 +285,9 @@ export function converted<From, To>(
     async return() {
       await events.return?.()
       return { done: true, value: undefined }
+    },
+    async [Symbol.asyncDispose]() {
+      await this.return?.()
     },
     [Symbol.asyncIterator]() {
       return this

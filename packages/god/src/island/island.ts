@@ -319,6 +319,11 @@ export class Island {
     return this.ending
   }
 
+  /** Calls `leave` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.leave()
+  }
+
   /**
    * After a failed start, stops god and the priests that this object started. Priests that were already running stay
    * up.

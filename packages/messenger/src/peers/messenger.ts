@@ -240,6 +240,10 @@ export class Messenger {
     this.incoming.shut(LEAVING)
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   private queue(name: Name): PeerSendQueue | null {
     return this.outgoing.get(name)?.queue ?? null
   }

@@ -99,6 +99,11 @@ export class PaxonProvider {
     this.#mirror = null
   }
 
+  /** Calls `onClose` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.onClose()
+  }
+
   async resolveBooleanEvaluation(flag: string): Promise<Resolved<boolean>> {
     return this.#resolve(flag, 'boolean')
   }

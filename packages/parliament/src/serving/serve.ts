@@ -140,6 +140,8 @@ export interface Serving {
   ready(options?: { readonly deadlineMs?: number | undefined }): Promise<void>
   /** Closes `citizen` and shuts the priest down gracefully, as {@link Priest.leave} does. */
   leave(options?: { readonly all?: boolean | undefined }): Promise<void>
+  /** Calls `leave` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>
 }
 
 /**
@@ -154,16 +156,18 @@ export async function serve(options: ServeOptions): Promise<Serving> {
   const citizen = new Citizen({ at: priest, name: 'parliament serve' })
   const close = () => citizen.close()
   done.then(close, close)
+  const leave: Serving['leave'] = async (how) => {
+    const leaving = priest.leave(how)
+    close()
+    await leaving
+  }
   return {
     priest,
     citizen,
     done,
     ready: (how) => priest.ready(how).catch((error) => Promise.reject(failure() ?? error)),
-    leave: async (how) => {
-      const leaving = priest.leave(how)
-      close()
-      await leaving
-    },
+    leave,
+    [Symbol.asyncDispose]: () => leave(),
   }
 }
 

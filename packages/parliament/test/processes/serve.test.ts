@@ -345,3 +345,13 @@ test('a parliament of a god and plain priests changes over priest by priest, wit
   expect(await found({ charter })).toMatchObject({ isNew: false })
   await expect(Citizen.connect({ at: plain, secret, deadlineMs: 500 })).rejects.toThrow(/requires TLS/)
 })
+
+test('a member leaves at the end of its `await using` block', async () => {
+  const { start } = await machines(1)
+  const member = await start('alpha')
+  {
+    await using _ = member
+  }
+  await expect(member.done).resolves.toBeUndefined()
+  await expect(member.citizen.status()).rejects.toMatchObject({ code: 'CLOSED' })
+})
