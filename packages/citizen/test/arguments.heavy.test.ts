@@ -419,6 +419,15 @@ test.each(ALL)('%s names an unknown option without its value', async (name, args
   expect(error?.message).not.toContain('hidden')
 })
 
+test.each(['get', 'delete', 'put'])('%s of a transaction refuses a condition among its options', async (name) => {
+  const { world, citizen } = onePriest()
+  await world.until(citizen.put('k', '1'))
+  const work = (tx) => tx[name]('k', ...(name === 'put' ? ['2'] : []), { ifVersion: 7 })
+  for (const keys of [citizen, citizen.json('')])
+    await expect(world.until(keys.atomically(work))).rejects.toThrow('"ifVersion"')
+  expect(await world.until(citizen.get('k'))).toMatchObject({ value: '1' })
+})
+
 test('undefined counts as absent in the other arguments too', async () => {
   const { world, citizen } = onePriest()
   const unset = { unset: undefined }

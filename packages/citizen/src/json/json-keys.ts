@@ -1,7 +1,7 @@
 import { badRequest, checkOptionsOf, isThenable, nameValue, quoted } from '@paxon/wire'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.ts'
 import { type AtomicallyOptions, atomically } from '../keys/atomically.ts'
-import { Attempt, type Tx, type TxListOptions } from '../keys/attempt.ts'
+import { Attempt, refuseOptions, type Tx, type TxListOptions } from '../keys/attempt.ts'
 import type { ContenderParts } from '../keys/contender.ts'
 import { type ExpireOptions, expire } from '../keys/expire.ts'
 import type { WriteOptions } from '../keys/fence.ts'
@@ -253,7 +253,10 @@ export class JsonKeys<Input, Output = Input> {
     if (!(tx instanceof Attempt))
       throw badRequest(`tx is ${nameValue(tx)}: it must be what citizen.atomically gives to its function.`)
     return {
-      get: (key) => tx.getWith(this.#whole(key), (stored) => this.#typed(this.#whole(key), stored)),
+      get: (key, options?: unknown) => {
+        refuseOptions('get', options)
+        return tx.getWith(this.#whole(key), (stored) => this.#typed(this.#whole(key), stored))
+      },
       list: (what: KeyRange, options: TxListOptions = {}) =>
         tx.listWith(this.#range(what), options, (entry) => this.#reader.listed([entry])),
       put: (key, value, options) => {
@@ -261,7 +264,7 @@ export class JsonKeys<Input, Output = Input> {
         const text = andThen(this.#codec.encode(whole, value), (encoded) => encoded.text)
         tx.putLater(whole, text, options)
       },
-      delete: (key) => tx.delete(this.#whole(key)),
+      delete: (key, options?: unknown) => tx.delete(this.#whole(key), options),
     }
   }
 

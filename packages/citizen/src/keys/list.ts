@@ -57,9 +57,8 @@ export interface Page<E = Entry> {
   readonly next: string | null
 }
 
+/** `list` has the same options, with `after` for its first page. */
 const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
-/** `list` also accepts `after`, for its first page. */
-const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: true }
 
 export function checkRange(what: KeyRange): void {
   if (typeof what === 'string') throw badRequest(`The range of keys is ${nameValue(what)}: write it as { prefix: … }.`)
@@ -208,6 +207,6 @@ async function* listEntries(
 /** Checks the arguments eagerly; a generator would do so only when iterated. */
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
-  checkListOptions('list', options, OF_LIST)
+  checkListOptions('list', options, OF_PAGE)
   return listEntries(reader, what, restingOn(options, [reader.calls.cursors.premiseOf((options as PageOptions).after)]))
 }
