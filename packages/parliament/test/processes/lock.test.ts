@@ -147,6 +147,9 @@ test('decree transact reads a transaction from stdin, and ends with 1 if a condi
   const second = await transact(input)
   expect(second.code).toBe(1)
   expect(JSON.parse(second.stdout).result).toEqual({ ok: false, results: [{ value: '4', version: decree }] })
+  const ifRange = (count: number, newest: number) =>
+    transact(JSON.stringify({ ifRanges: [{ prefix: 'x', count, newest }], then: [] }))
+  expect([await ifRange(1, decree), await ifRange(0, 0)]).toMatchObject([{ code: 0 }, { code: 1 }])
   expect(await transact('{"then":')).toMatchObject({ code: 2, stdout: '' })
   // Editors and PowerShell write a byte order mark.
   expect(await transact('\uFEFF{"then":[{"get":"x"}]}')).toMatchObject({ code: 0 })
