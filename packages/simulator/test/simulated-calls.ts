@@ -15,6 +15,7 @@ export const SIMULATED = words(`
   accounts.add accounts.set accounts.rotate accounts.finishRotation accounts.remove
   locks.request lease.end lease[Symbol.asyncDispose] held.release held[Symbol.asyncDispose]
   registration.set registration.end registration[Symbol.asyncDispose] consuming.end tx.get tx.put tx.delete
+  tx.list ListOptions.limit
 
   CallOptions.signal CallOptions.deadlineMs CallOptions.failFast WriteOptions.lock AtomicallyOptions.lock
   PutOptions.lease KeyTtl.ttlMs PutAllOptions.onProgress IncrementOptions.by IncrementOptions.ttlMs
@@ -42,4 +43,5 @@ export const WITHOUT_EFFECT = words(`
   citizen.setTls jsonKeys.get jsonKeys.list jsonKeys.page jsonKeys.watch jsonKeys.mirror jsonKeys.waitFor
   accounts.list accounts.access locks.query
   InquiryOptions.level InquiryOptions.atLeast JsonOptions.onInvalid ChangeRollOptions.onWait
+  ListOptions.values ListOptions.level
 `)

@@ -17,7 +17,7 @@ const MADE_BY: readonly (readonly [RegExp, (plan: Plan) => unknown])[] = [
   [/Roll|preside/, isOf('roll')],
   [/law|propose/i, isOf('deploys')],
   [/backup/, isOf('restore')],
-  [/Range|^tx.list/, has('book')],
+  [/Range|^tx.list|^ListOptions/, has('book')],
   [/consum/i, has('consume')],
   [/runOnce/i, has('runOnce')],
   [/lead/i, has('lead')],

@@ -1,4 +1,5 @@
 import { KeyValueLaw } from '@paxon/law'
+import { ListedRange } from '../../../citizen/src/keys/listed-range.ts'
 import { StoreModel } from '../../src/checkers/store-model.ts'
 import { drawPlan, simulateDrill } from '../../src/index.ts'
 import { planOfDrill } from '../../src/programs/drill-plan.ts'
@@ -42,6 +43,16 @@ test('the bookings show a missed key even if the model of the store misses it to
   const { evaluate } = StoreModel.prototype
   jest.spyOn(StoreModel.prototype, 'evaluate').mockImplementation(function (this: StoreModel, decree, asked, decreeOf) {
     return evaluate.call(this, decree, { ...asked, if: asked.if?.filter((each) => !('count' in each)) }, decreeOf)
+  })
+  expect(await firstComplaint()).toMatch(/booking.*(seats are taken|when the seats were)/)
+})
+
+test('the bookings find a tx.list whose commit checks nothing of the range', async () => {
+  const { entries } = ListedRange.prototype
+  jest.spyOn(ListedRange.prototype, 'entries').mockImplementation(async function* (this: ListedRange, ...given) {
+    const { condition } = this
+    yield* entries.apply(this, given)
+    this.condition = condition
   })
   expect(await firstComplaint()).toMatch(/booking.*(seats are taken|when the seats were)/)
 })
