@@ -345,8 +345,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Reads and writes several keys atomically. If all conditions in `if` hold, the steps in `then` run, otherwise those
-   * in `else`. The three lists may have 2,048 entries in total.
+   * Reads and writes several keys atomically. If all conditions in `if` and `ifRanges` hold, the steps in `then` run,
+   * otherwise those in `else`. The lists may have 2,048 entries in total.
    * @param options with `lock`, `else` may only read
    * @throws ParliamentError `LEASE_ENDED` if a step attaches a key to a lease that has ended, in which case nothing
    * changes; others as {@link put}
@@ -498,8 +498,8 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Yields the holder of a lock, such as an elected leader: first the current one, and then each new one. It yields
    * null while there is none. It can skip a holder that came and went during an interruption. During an outage the last
-   * holder reported may be stale, but if this citizen loses its own lock, it yields null even then. To join the
-   * election, call {@link lead}.
+   * holder reported may be stale, but if this citizen loses its own lock, it yields null even then. It never begins
+   * with a null that no majority has confirmed, and waits instead. To join the election, call {@link lead}.
    * @param options `signal` ends the loop without an error
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
