@@ -33,9 +33,9 @@ test("a priest that refills its disk announces its parliament's level", async ()
 test('a call that needs the latest level passes, although that priest is asked first', async () => {
   const { island, follower } = await refilling()
   const citizen = citizenOf(island, [follower.name, ...island.names.filter((name) => name !== follower.name)])
-  const booked = citizen.transact({
-    ifRanges: [{ prefix: 'seats/', count: 0, newest: 0 }],
-    then: [{ put: 'seats/1', value: 'ada' }],
+  const booked = citizen.atomically(async (tx) => {
+    for await (const { key } of tx.list({ prefix: 'seats/' })) throw new Error(`${key} is taken`)
+    tx.put('seats/1', 'ada')
   })
   await settled(island, booked)
   expect(await settled(island, citizen.get('seats/1'))).toMatchObject({ value: 'ada' })
