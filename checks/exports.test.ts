@@ -31,7 +31,7 @@ const OFFERED = `
   httpDoor nodeEnvironment
   WriteCharterOptions writeCharter Founder Founded FoundOptions found ServeOptions Serving serve
   HistoryChange HistoryOptions HistoryReach KeyHistory PastEntry PastOptions
-  PrefixDeleted PrefixLimited PutAll PutAllOptions
+  PrefixDeleted PrefixLimited RecordsLimited PutAll PutAllOptions
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust
   BookFile Environment Pages RequestLimits StoppedNote

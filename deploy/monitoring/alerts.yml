@@ -94,6 +94,13 @@ groups:
         annotations:
           summary: "A prefix of {{ $labels.job }} has reached {{ $value | humanizePercentage }} of its limit."
           runbook: docs/operations/RUNBOOK.md#a-full-prefix
+      - alert: PaxonIdempotencyKeysNearlyFull
+        expr: max by (job, namespace) (paxon_idempotency_used_ratio) >= 0.8
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "A caller of {{ $labels.job }} has used {{ $value | humanizePercentage }} of its room for idempotency keys."
+          runbook: docs/operations/RUNBOOK.md#no-room-for-idempotency-keys
       # The next two need priests with --team-metrics.
       - alert: PaxonTeamPrefixNearlyFull
         expr: max by (job, namespace, account, prefix) (paxon_team_quota_used_ratio) >= 0.8

@@ -175,6 +175,11 @@ export const ANSWERS = [
     test: ['packages/http/test/idempotency.heavy.test.ts', 'concurrent attempts count once'],
   },
   {
+    name: 'shared-records-changed',
+    edit: ['packages/law/src/key-value/packed-records.ts', 'if (chunk.isShared) Object', 'if (false) Object'],
+    test: ['packages/law/test/key-value/packed-records.test.ts', 'a frozen list stays as it was'],
+  },
+  {
     name: 'replay-without-renewal',
     edit: ['packages/citizen/src/locks/handed-attempt.ts', 'await this.#renew(lease, options)', ''],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'with time that it really has'],

@@ -26,7 +26,14 @@ import {
   type PageOptions,
   page,
 } from './keys/list.ts'
-import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.ts'
+import {
+  limitMemory,
+  limitPrefix,
+  limitRecords,
+  type MemoryLimited,
+  type PrefixLimited,
+  type RecordsLimited,
+} from './keys/memory-limit.ts'
 import { noteGet } from './keys/plain-reads.ts'
 import {
   deletePrefix,
@@ -688,6 +695,17 @@ export class Citizen implements Record<StepName, unknown> {
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
     return limitPrefix(this.#calls, prefix, bytes, options)
+  }
+
+  /**
+   * Sets how much memory the records of HTTP's idempotency keys may take, on every priest. A lower budget drops no
+   * record. It needs feature level 11.
+   * @param bytes from 1 MiB to 2 GiB; 64 MiB by default. A keyed put takes 40 bytes for ten minutes
+   * @throws ParliamentError `FORBIDDEN` without the main secret; others as {@link put}
+   * @example await citizen.limitRecords(256 * 1024 * 1024)
+   */
+  limitRecords(bytes: number, options?: CallOptions): Promise<RecordsLimited> {
+    return limitRecords(this.#calls, bytes, options)
   }
 
   /**

@@ -65,8 +65,8 @@ export class KeyReused extends HttpError {
 
 /** The HTTP endpoint itself is at capacity. The priest counts this among its overload rejections. */
 export class DoorFull extends ParliamentError {
-  constructor(message: string) {
-    super('OVERLOADED', message)
+  constructor(message: string, facts?: Pick<ParliamentError, 'reason' | 'retryAfterMs'>) {
+    super('OVERLOADED', message, 'none', facts)
   }
 }
 
@@ -79,8 +79,10 @@ export const HUNG_UP = new Withdrawal('ABORTED', 'The caller has hung up.', 'non
  */
 export function headersOf(error: ParliamentError, aheadMs: () => number): readonly string[] {
   if (error instanceof HttpError) return error.headers
-  if (error.reason !== 'account-limit' || statusOf(error) !== 503) return []
-  return ['retry-after', String(Math.max(1, Math.ceil(Math.max(aheadMs(), error.retryAfterMs ?? 0) / 1_000)))]
+  const { reason, retryAfterMs = 0 } = error
+  if ((reason !== 'account-limit' && reason !== 'records-full') || statusOf(error) !== 503) return []
+  const ms = Math.max(retryAfterMs, reason === 'account-limit' ? aheadMs() : 0)
+  return ['retry-after', String(Math.max(1, Math.ceil(ms / 1_000)))]
 }
 
 /**

@@ -12,8 +12,8 @@ import {
   type Tag,
 } from '@paxon/law'
 import type { HttpExchange } from '@paxon/messenger'
-import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { HttpError, KeyReused } from './error-statuses.ts'
+import { badRequest, quoted } from '@paxon/wire'
+import { DoorFull, HttpError, KeyReused } from './error-statuses.ts'
 import { IDEMPOTENCY_KEY_CHARS_MAX } from './limits.ts'
 
 // The header `Idempotency-Key`, after the IETF draft of that name.
@@ -88,9 +88,9 @@ export class KeyedRequest implements Once {
     if (refusal === null) return null
     if (refusal.refused === ID_REUSED) throw new KeyReused()
     if (refusal.refused !== REPEATED)
-      throw new ParliamentError(
-        'OVERLOADED',
+      throw new DoorFull(
         'There is no room for the record of another Idempotency-Key: try again when older ones have expired.',
+        { reason: 'records-full', retryAfterMs: refusal.retryMs ?? 0 },
       )
     if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer)
     return refusal

@@ -1,5 +1,6 @@
 import { attachedQuestion, KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
+import { judgeHealth } from '@paxon/wire'
 import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.ts'
 import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.ts'
 import { refused } from '../../../testing/http/http-island.ts'
@@ -517,4 +518,40 @@ test('pages may send the header, and OpenAPI describes it for each route that ho
   expect(keyed.map(({ operationId }) => operationId).join(' ')).toBe(
     'putValue deleteValue put delete cas increment transact lock lease unlock',
   )
+})
+
+test('a budget that fills is seen before a write is refused, and locks and repeats go on', async () => {
+  const { island, ask, citizen, done } = await setUp({}, ['alpha'])
+  const { priest, lines } = island.host('alpha')
+  const metric = async (name: string) =>
+    Number(new RegExp(`^paxon_${name} (.*)$`, 'm').exec(await done(Promise.resolve(priest.metrics())))?.[1] ?? 0)
+  await done(citizen.limitRecords(2 ** 20))
+  await done(citizen.put('job', 'x'.repeat(4_000)))
+  const claim = (key: number) => ask('alpha', 'POST /v1/cas', { key: 'job', ifAbsent: true, to: '' }, `${key}`)
+  let count = 0
+  while (count < 170) expect(await claim(count++)).toMatchObject({ status: 200 })
+  await island.pass(60_000)
+  expect((await done(citizen.status())).store?.records).toMatchObject([{ of: 'writes', usedPercent: 88 }])
+  const trial = { passed: true, decree: 0, parliament: '' } as const
+  const health = judgeHealth([{ ...island.host('alpha').status, parliament: null, absent: false }], { trial })
+  expect(JSON.stringify(health.notes)).toMatch(/idempotency keys of writes.* 88%.*#no-room-for-idempotency-keys/)
+  expect(await metric('idempotency_used_ratio')).toBe(0.88)
+  expect(lines).toContainEqual(expect.objectContaining({ level: 'warn', event: 'records nearly full' }))
+
+  let reply: Reply
+  do reply = await claim(count++)
+  while (reply.status === 200)
+  expect(reply).toMatchObject({ status: 503, json: { error: { code: 'OVERLOADED', reason: 'records-full' } } })
+  expect(Number(reply.headers['retry-after'])).toBeCloseTo(540, -1)
+  expect(await claim(0)).toMatchObject({ status: 200, headers: REPLAYED })
+  expect(await ask('alpha', 'POST /v1/lock', { name: 'a', ttlMs: 1_000 }, 'lock')).toMatchObject({ status: 200 })
+  expect([await metric('refused_total{code="OVERLOADED"}'), await metric('store_refused_total')]).toEqual([1, 0])
+})
+
+test('the repeat of a cas gets its result, although JSON makes that larger than a frame', async () => {
+  const { ask } = await setUp()
+  const body = { key: 'recording', ifAbsent: true, to: '\u001b'.repeat(400_000) }
+  const first = await ask('alpha', 'POST /v1/cas', body, 'one')
+  const { status, json } = await ask('beta', 'POST /v1/cas', body, 'one')
+  expect([first.status, status, json.version, json.value === body.to]).toEqual([200, 200, first.json.version, true])
 })

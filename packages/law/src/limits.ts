@@ -72,7 +72,11 @@ export const WAITING_MAX = 10_000
 
 /** How long the law remembers an operation that must take effect only once, in ms. */
 export const RECORD_MS = 600_000
-/** The memory for these records. It is apart from the memory limit of the store. */
+/** The memory for these records, unless a decree sets another budget. It is apart from the memory limit of the store. */
 export const RECORDS_BYTES_MAX = 64 * 1024 * 1024
+/** The largest budget that a decree can set. Records have addresses of 32 bits. */
+export const RECORDS_BYTES_MOST = 2 * 1024 * 1024 * 1024
+/** The further memory for the records of locks and leases, so that writes never shut out a lock. */
+export const LEASE_RECORDS_BYTES_MAX = 8 * 1024 * 1024
 /** The longest answer that such a record keeps, in characters of JSON. */
 export const KEPT_RESULT_CHARS_MAX = 4_096

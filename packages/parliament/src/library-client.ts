@@ -83,6 +83,7 @@ export {
   type PutAllOptions,
   type PutOptions,
   type RanOnce,
+  type RecordsLimited,
   type Registration,
   type RemoteFunctions,
   ResultNotKept,

@@ -1,3 +1,4 @@
+import { LEASE_RECORDS_BYTES_MAX, RECORDS_BYTES_MAX } from '@paxon/law'
 import type { Environment } from './environment.ts'
 import type { Log } from './logging/log.ts'
 
@@ -7,33 +8,45 @@ const BESIDE_HEAP_BYTES = 128 * MIB
 
 interface Limited {
   readonly use: { readonly usedBytes: number; readonly limitBytes: number | null }
+  /** Only the key-value law has idempotency records. */
+  readonly recordLimitBytes?: number
 }
 
 /** Warns if the store could outgrow this process. memory-budget.ts assumes a heap of twice the store's limit. */
 export class MemoryCheck {
   private readonly store: Limited | null
   private readonly log: Log
-  private readonly safeBytes: number
-  private readonly remedy: string
+  private readonly environment: Environment
   private hasWarned = false
 
   /** @param store null for a law that does not count its memory */
   constructor(store: Limited | null, environment: Environment, log: Log) {
-    const { heapLimitBytes = Number.POSITIVE_INFINITY, memoryBytes = Number.POSITIVE_INFINITY } = environment
-    const roomBytes = Math.max(0, memoryBytes - BESIDE_HEAP_BYTES)
     this.store = store
+    this.environment = environment
     this.log = log
-    this.safeBytes = Math.floor(Math.min(heapLimitBytes, roomBytes) / 2 / MIB) * MIB
-    this.remedy =
-      roomBytes < heapLimitBytes
-        ? 'give its container or machine more memory'
-        : 'give it a larger heap with NODE_OPTIONS=--max-old-space-size=MIB'
     this.tick()
+  }
+
+  /** The highest limit of the store that this process has memory for, and how to raise that. */
+  private get plan(): { readonly safeBytes: number; readonly remedy: string } {
+    const { heapLimitBytes = Number.POSITIVE_INFINITY, memoryBytes = Number.POSITIVE_INFINITY } = this.environment
+    const recordBytes = this.store?.recordLimitBytes ?? 0
+    const roomBytes = Math.max(0, memoryBytes - BESIDE_HEAP_BYTES - recordBytes)
+    // memory-budget.ts has room for the index of the default budgets. Each further byte of records needs a third more.
+    const indexBytes = Math.max(0, recordBytes - RECORDS_BYTES_MAX - LEASE_RECORDS_BYTES_MAX) / 3
+    return {
+      safeBytes: Math.max(0, Math.floor((Math.min(heapLimitBytes, roomBytes) - indexBytes) / 2 / MIB) * MIB),
+      remedy:
+        roomBytes < heapLimitBytes
+          ? 'give its container or machine more memory'
+          : 'give it a larger heap with NODE_OPTIONS=--max-old-space-size=MIB',
+    }
   }
 
   /** Reports the highest safe memory limit, if the store could exceed it. */
   get status(): { readonly safeLimitBytes?: number } {
-    return this.largestBytes > this.safeBytes ? { safeLimitBytes: this.safeBytes } : {}
+    const { safeBytes } = this.plan
+    return this.largestBytes > safeBytes ? { safeLimitBytes: safeBytes } : {}
   }
 
   /** Null for a law that does not count its memory. */
@@ -51,12 +64,12 @@ export class MemoryCheck {
   }
 
   tick(): void {
-    const { largestBytes, safeBytes } = this
+    const [{ largestBytes }, { safeBytes, remedy }] = [this, this.plan]
     const isUnsafe = largestBytes > safeBytes
     if (isUnsafe && !this.hasWarned)
       this.log.warn(
         { event: 'memory too small', limitBytes: largestBytes, safeLimitBytes: safeBytes },
-        `has memory for a store of ${safeBytes / MIB} MiB, and may be killed before the store has reached ${Math.ceil(largestBytes / MIB)} MiB: ${this.remedy}, or lower the limit (docs/reference/LIMITS.md)`,
+        `has memory for a store of ${safeBytes / MIB} MiB, and may be killed before the store has reached ${Math.ceil(largestBytes / MIB)} MiB: ${remedy}, or lower the limit (docs/reference/LIMITS.md)`,
       )
     this.hasWarned = isUnsafe
   }

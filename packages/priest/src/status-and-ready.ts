@@ -81,7 +81,11 @@ function ballotFactsOf(core: LegislatorCore): Pick<PriestStatus, 'promised' | 'q
   }
 }
 
-const storeOf = ({ use, prefixUse: prefixes }: KeyValueLaw) => (prefixes.length > 0 ? { ...use, prefixes } : use)
+const storeOf = ({ use, prefixUse: prefixes, recordBudgets: records }: KeyValueLaw) => ({
+  ...use,
+  ...(prefixes.length > 0 && { prefixes }),
+  ...(records.length > 0 && { records }),
+})
 
 function seatsOf({ core: { roll }, attendance }: Member): NonNullable<PriestStatus['seats']> {
   const { absent } = attendance.rollCall

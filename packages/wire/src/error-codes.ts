@@ -88,6 +88,7 @@ export const ERROR_REASONS = [
   'late-use',
   'function-threw',
   'too-many-steps',
+  'records-full',
   'secret-unknown',
 ] as const
 

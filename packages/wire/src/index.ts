@@ -50,6 +50,9 @@ export {
   PROBLEM_SECTIONS,
   type Problem,
   progressOf,
+  RECORDS_SECTION,
+  type RecordBudget,
+  recordsText,
   runbookAt,
 } from './health/problems.ts'
 export * from './health/roll-standing.ts'

@@ -1,4 +1,4 @@
-import { limitBody, limitPrefixBody, readLimitAnswer, readPrefixLimitAnswer } from '@paxon/law'
+import { limitBody, limitPrefixBody, limitRecordsBody, readLimitAnswer, readPrefixLimitAnswer } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, decode, encode, type LawCalls } from '../calls/law-calls.ts'
@@ -16,6 +16,16 @@ export interface MemoryLimited {
   readonly used: number
   /** Set if the limit exceeds half of the smallest priest heap. The message names that priest. */
   readonly warning?: string
+}
+
+/** The result of `limitRecords`. */
+export interface RecordsLimited {
+  /** The number of the decree that set the budget. */
+  readonly decree: number
+  /** The budget that is in force, in bytes. */
+  readonly limit: number
+  /** The memory that the records take, in bytes. It may be above the budget. */
+  readonly used: number
 }
 
 /** The result of `limitPrefix`. */
@@ -52,6 +62,15 @@ export async function limitPrefix(
     const message = `${error.message.replace(/\.$/, '')}. The limit of the prefix ${quoted(prefix)} was not changed.`
     throw new ParliamentError(error.code, message, 'none', { cause: error })
   }
+}
+
+export async function limitRecords(calls: LawCalls, bytes: number, options?: CallOptions): Promise<RecordsLimited> {
+  checkCall('limitRecords', options)
+  return await calls.petition(
+    () => encode(() => limitRecordsBody(bytes), {}),
+    options,
+    ({ decree, body }) => ({ decree, ...decode(readLimitAnswer, body, 'unknown') }),
+  )
 }
 
 /**

@@ -165,6 +165,7 @@ const LIBRARY: Readonly<
   status: [['of a priest', 'nothing', (c) => c.status()]],
   roll: [['as it is', 'nothing', (c) => c.roll()]],
   limitPrefix: [['of its own prefix', 'the shared secret', (c) => c.limitPrefix('a/', 2 ** 24)]],
+  limitRecords: [['to 128 MiB', 'the shared secret', (c) => c.limitRecords(2 ** 27)]],
   limitMemory: [['to 64 MiB', 'the shared secret', (c) => c.limitMemory(2 ** 26)]],
   backup: [['of everything', 'the shared secret', (c) => first(c.backup())]],
   changeRoll: [['add', 'the shared secret', (c) => wantDelta(c).finally(() => shared.cancelRollChange())]],

@@ -10,6 +10,7 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   ['transact', (citizen) => citizen.transact({ then: [{ delete: 'a' }] })],
   ['a long transact', (citizen) => citizen.transact({ then: many })],
   ['limitPrefix', (citizen) => citizen.limitPrefix('a/', 2 ** 20)],
+  ['limitRecords', (citizen) => citizen.limitRecords(2 ** 27)],
   ['limitMemory', (citizen) => citizen.limitMemory(2 ** 28)],
   ['lease', (citizen) => citizen.lease()],
   ['acquire', (citizen) => citizen.acquire('jobs')],

@@ -19,7 +19,7 @@ test('a memory limit above half of the smallest heap is set with a warning, also
 })
 
 test.each([
-  [{ memoryBytes: 200 * 2 ** 20 }, 36, /container/],
+  [{ memoryBytes: 272 * 2 ** 20 }, 36, /container/],
   [{ heapLimitBytes: 200 * 2 ** 20 }, 100, /heap/],
 ])('a priest with %j warns until the limit is %d MiB', async (memory, safeMiB, remedy) => {
   const island = await Island.founded('alpha')
@@ -57,4 +57,16 @@ test('an increment of a number with a line end names that cause', async () => {
   const error = { code: 'REFUSED_BY_LAW', outcome: 'none', message: expect.stringMatching(/"n".*line end/) }
   await expect(settled(island, citizen.increment('n'))).rejects.toMatchObject(error)
   await expect(settled(island, citizen.transact({ then: [{ increment: 'n' }] }))).rejects.toMatchObject(error)
+})
+
+test('a priest plans its heap and its container for a larger budget of idempotency keys', async () => {
+  const island = await Island.founded('alpha')
+  const host = Object.assign(island.host('alpha'), { heapLimitBytes: 256 * 2 ** 20, memoryBytes: 512 * 2 ** 20 })
+  host.kill()
+  void host.start()
+  const safeMiBAfter = async (budgetMiB: number) => {
+    await settled(island, citizenOf(island, ['alpha']).limitRecords(budgetMiB * 2 ** 20))
+    return (host.status.safeLimitBytes ?? Number.NaN) / 2 ** 20
+  }
+  expect([await safeMiBAfter(64), await safeMiBAfter(94), await safeMiBAfter(256)]).toEqual([Number.NaN, 123, 28])
 })

@@ -1,8 +1,10 @@
-import { KEPT_RESULT_CHARS_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.ts'
-import type { Answer } from '../operations/answers.ts'
+import { FIRST_LEVEL, PACKED_RECORDS_LEVEL } from '../feature-level.ts'
+import { KEPT_RESULT_CHARS_MAX, LEASE_RECORDS_BYTES_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.ts'
+import type { Answer, LimitAnswer } from '../operations/answers.ts'
 import { isVersion, isWhole } from '../operations/fields.ts'
 import {
   ID_REUSED,
+  isTag,
   type LostAnswer,
   NO_ROOM_FOR_RECORD,
   type OnceRefusal,
@@ -10,48 +12,99 @@ import {
   type Tag,
 } from '../operations/idempotency.ts'
 import type { Operation } from '../operations/operations.ts'
+import { type IdempotencyRecord, PackedRecords, packedBytesOf } from './packed-records.ts'
 
-/** What the law remembers of an operation with a tag (operations/idempotency.ts). Replaced, never mutated. */
-interface IdempotencyRecord extends Tag {
-  /** The account or rights-file entry that sent the operation; null for the main secret. */
-  readonly owner: string | null
-  /** The decree that carried it out. */
-  readonly decree: number
-  /** The last decree that had its tag. */
-  readonly askedIn: number
-  /** The reading of the TTL clock after which a sweep drops the record. */
-  readonly endsAt: number
-  /** The answer, as JSON. */
-  readonly result: string
-}
-
-/** The memory of a record without its result, as measured in V8. */
-const RECORD_BYTES = 250
 /** Expiry times are rounded up to this, so that a steady stream of records needs one sweep a second. */
 const STEP_MS = 1_000
 /** The most records that one sweep looks at. */
 const SWEPT_MAX = 20_000
 
-const bytesOf = (resultChars: number): number => RECORD_BYTES + 2 * resultChars
+/** From `PACKED_RECORDS_LEVEL` on, a caller adds a record only while its own take less than this times the free room. */
+const SHARE = 3
+
+/** What a record costs below `PACKED_RECORDS_LEVEL`. */
+const oldBytesOf = (resultChars: number): number => 250 + 2 * resultChars
+
+/** How full a budget of records is. */
+export interface RecordBudgetUse {
+  /** Whose records it is for: those of writes, or those of locks and leases. */
+  readonly of: 'writes' | 'locks'
+  readonly usedBytes: number
+  readonly limitBytes: number
+  /** How near the caller with the most records is to being refused, which it is at 100. */
+  readonly usedPercent: number
+}
+
+/** The memory that one kind of records may take, and who has taken how much. */
+class Budget {
+  limitBytes: number
+  usedBytes = 0
+  readonly byOwner = new Map<string | null, number>()
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes
+  }
+
+  count(owner: string | null, more: number): void {
+    const own = (this.byOwner.get(owner) ?? 0) + more
+    if (own === 0) this.byOwner.delete(owner)
+    else this.byOwner.set(owner, own)
+    this.usedBytes += more
+  }
+}
 
 /**
- * The records by which the key-value law carries out a tagged operation only once. They have a budget of their own, so
+ * The records by which the key-value law carries out a tagged operation only once. They have budgets of their own, so
  * they neither fill the store nor are refused when it is full. No record is dropped before its time.
  */
 export class IdempotencyRecords {
-  /** Oldest first. */
-  private readonly byId = new Map<string, IdempotencyRecord>()
-  private readonly bytesByOwner = new Map<string | null, number>()
-  private bytes = 0
-  /** When the oldest record ends, on the TTL clock; infinite without records. */
-  firstEnd = Number.POSITIVE_INFINITY
+  private readonly records = new PackedRecords()
+  private level = FIRST_LEVEL
+  private writes = new Budget(RECORDS_BYTES_MAX)
+  private readonly leases = new Budget(LEASE_RECORDS_BYTES_MAX)
 
-  get size(): number {
-    return this.byId.size
+  /** When the oldest record ends, on the TTL clock; infinite without records. */
+  get firstEnd(): number {
+    return this.records.firstEnd
   }
 
-  get usedBytes(): number {
-    return this.bytes
+  get use(): { readonly count: number; readonly bytes: number; readonly heapBytes: number } {
+    const { size, heapBytes } = this.records
+    return { count: size, bytes: this.writes.usedBytes + this.leases.usedBytes, heapBytes }
+  }
+
+  get limitBytes(): number {
+    return this.writes.limitBytes + this.leases.limitBytes
+  }
+
+  /** The budgets that have records, or a limit that was set by decree. */
+  get budgets(): RecordBudgetUse[] {
+    const useOf = (of: RecordBudgetUse['of'], budget: Budget): RecordBudgetUse => {
+      const { usedBytes, limitBytes, byOwner } = budget
+      let most = usedBytes
+      for (const owner of byOwner.keys()) most = Math.max(most, this.claimOf(owner, budget))
+      return { of, usedBytes, limitBytes, usedPercent: Math.min(100, Math.floor((100 * most) / limitBytes)) }
+    }
+    const { writes, leases } = this
+    return [
+      ...(writes.usedBytes > 0 || writes.limitBytes !== RECORDS_BYTES_MAX ? [useOf('writes', writes)] : []),
+      ...(leases.usedBytes > 0 ? [useOf('locks', leases)] : []),
+    ]
+  }
+
+  /** Sets the law's feature level, which decides what a record costs. */
+  setLevel(level: number): void {
+    const isRecounted = this.level < PACKED_RECORDS_LEVEL && level >= PACKED_RECORDS_LEVEL
+    this.level = level
+    if (!isRecounted) return
+    this.writes = new Budget(this.writes.limitBytes)
+    for (const record of this.records.frozen()) this.count(record, 1)
+  }
+
+  /** Sets the budget for the records of writes. Records beyond it stay until their time is over. */
+  limit(bytes: number): LimitAnswer {
+    this.writes.limitBytes = bytes
+    return { limit: bytes, used: this.writes.usedBytes }
   }
 
   /**
@@ -64,28 +117,34 @@ export class IdempotencyRecords {
     { owner, number, reading }: { readonly owner: string | null; readonly number: number; readonly reading: number },
     carryOut: () => Answer,
   ): Answer | OnceRefusal {
-    const known = this.byId.get(tag.id)
+    const known = this.records.get(tag.id)
     if (known !== undefined) {
       if (known.owner !== owner || known.fingerprint !== tag.fingerprint) return { refused: ID_REUSED }
-      this.byId.set(known.id, { ...known, askedIn: number })
+      this.records.setAskedIn(known.id, number)
       const { decree, askedIn, result } = known
       return { refused: REPEATED, decree, askedIn, answer: answerIn(result, operation) }
     }
-    if (!this.hasRoomFor(owner)) return { refused: NO_ROOM_FOR_RECORD }
+    const isPacked = this.level >= PACKED_RECORDS_LEVEL
+    const isOfLease = isPacked && operation.op === 'lease'
+    const budget = isOfLease ? this.leases : this.writes
+    if (this.claimOf(owner, budget) >= budget.limitBytes)
+      return { refused: NO_ROOM_FOR_RECORD, ...(isPacked && { retryMs: Math.max(0, this.firstEnd - reading) }) }
     const answer = carryOut()
     const { id, fingerprint } = tag
     const result = resultOf(answer, operation)
-    this.add({ id, fingerprint, owner, decree: number, askedIn: number, endsAt: endAfter(reading), result })
+    this.add({ id, fingerprint, owner, decree: number, askedIn: number, endsAt: endAfter(reading), result, isOfLease })
     return answer
   }
 
   /**
-   * An account may add a record only while its own take less than what is free. So one account fills at most half of
-   * the budget, and a newcomer always finds room.
+   * Returns the bytes that are used, plus those that `owner` must leave free for others. It may add a record while that
+   * is below the limit. So one caller fills at most three quarters of a budget, and a newcomer finds room.
    */
-  private hasRoomFor(owner: string | null): boolean {
-    const free = RECORDS_BYTES_MAX - this.bytes - bytesOf(KEPT_RESULT_CHARS_MAX)
-    return free >= (owner === null ? 0 : (this.bytesByOwner.get(owner) ?? 0))
+  private claimOf(owner: string | null, { usedBytes, byOwner }: Budget): number {
+    const own = byOwner.get(owner) ?? 0
+    if (this.level >= PACKED_RECORDS_LEVEL) return usedBytes + own / SHARE
+    // Here an account may fill half and the main secret all, and the largest record must still fit.
+    return usedBytes + (owner === null ? 0 : own) + oldBytesOf(KEPT_RESULT_CHARS_MAX) - 1
   }
 
   /**
@@ -93,9 +152,9 @@ export class IdempotencyRecords {
    * @returns whether it was dropped
    */
   withdraw({ id }: Tag, lease: number, askedIn: number): boolean {
-    const known = this.byId.get(id)
+    const known = this.records.get(id)
     if (known?.decree !== lease || known.askedIn !== askedIn) return false
-    this.drop([known])
+    this.drop(known)
     return true
   }
 
@@ -105,60 +164,77 @@ export class IdempotencyRecords {
    * for a lock longer than a record lasts
    */
   sweep(reading: number, isLease: (decree: number) => boolean): void {
-    if (this.firstEnd >= reading) return
-    const due: IdempotencyRecord[] = []
-    for (const record of this.byId.values()) {
-      if (record.endsAt >= reading || due.length === SWEPT_MAX) break
-      due.push(record)
+    const staying: IdempotencyRecord[] = []
+    for (let count = 0; count < SWEPT_MAX && this.firstEnd < reading; count++) {
+      const record = this.records.oldest
+      if (record === undefined) break
+      this.drop(record)
+      if (isLease(record.decree)) staying.push(record)
     }
-    this.drop(due)
-    for (const record of due) if (isLease(record.decree)) this.add({ ...record, endsAt: endAfter(reading) })
+    for (const record of staying) this.add({ ...record, endsAt: endAfter(reading) })
   }
 
   /** Drops the records of an account that was removed, so that a new account of that name gets none of its answers. */
   dropAllOf(owner: string): void {
-    if (this.bytesByOwner.has(owner)) this.drop([...this.byId.values()].filter((record) => record.owner === owner))
+    this.records.deleteAllOf(owner)
+    for (const budget of [this.writes, this.leases]) budget.count(owner, -(budget.byOwner.get(owner) ?? 0))
   }
 
   private add(record: IdempotencyRecord): void {
-    if (this.byId.size === 0) this.firstEnd = record.endsAt
-    this.byId.set(record.id, record)
-    this.count(record.owner, bytesOf(record.result.length))
+    this.records.add(record)
+    this.count(record, 1)
   }
 
-  private drop(records: readonly IdempotencyRecord[]): void {
-    for (const { id, owner, result } of records) {
-      this.byId.delete(id)
-      this.count(owner, -bytesOf(result.length))
-    }
-    this.firstEnd = this.byId.values().next().value?.endsAt ?? Number.POSITIVE_INFINITY
+  private drop(record: IdempotencyRecord): void {
+    this.records.delete(record)
+    this.count(record, -1)
   }
 
-  private count(owner: string | null, more: number): void {
-    const own = (this.bytesByOwner.get(owner) ?? 0) + more
-    if (own === 0) this.bytesByOwner.delete(owner)
-    else this.bytesByOwner.set(owner, own)
-    this.bytes += more
+  private count(record: IdempotencyRecord, sign: 1 | -1): void {
+    const bytes = this.level < PACKED_RECORDS_LEVEL ? oldBytesOf(record.result.length) : packedBytesOf(record)
+    const budget = record.isOfLease ? this.leases : this.writes
+    budget.count(record.owner, sign * bytes)
   }
 
-  /** Returns the lines of a snapshot, as of this call: `[true,id,fingerprint,owner,decree,askedIn,endsAt,result]`. */
+  /**
+   * Returns the lines of a snapshot, as of this call. `[true,bytes]` has a budget that was set by decree. A record is
+   * `[true,id,fingerprint,owner,decree,askedIn,endsAt,result]`, with a further `1` in the budget for locks and leases.
+   */
   lines(): Iterable<readonly unknown[]> {
-    return linesOf([...this.byId.values()])
+    return linesOf(this.writes.limitBytes, this.records.frozen())
   }
 
   /** Adds a line of a snapshot. @returns false if it is malformed */
-  read([, id, fingerprint, owner, decree, askedIn, endsAt, result]: readonly unknown[]): boolean {
-    if (typeof id !== 'string' || typeof fingerprint !== 'string' || typeof result !== 'string') return false
-    if (!isVersion(decree) || !isVersion(askedIn) || !isWhole(endsAt) || this.byId.has(id)) return false
-    if (owner !== null && typeof owner !== 'string') return false
-    this.add({ id, fingerprint, owner, decree, askedIn, endsAt, result })
+  read([, id, fingerprint, owner, decree, askedIn, endsAt, result, ofLease]: readonly unknown[]): boolean {
+    if (isVersion(id)) {
+      this.limit(id)
+      return true
+    }
+    const tag = { id, fingerprint }
+    if (!isTag(tag) || typeof result !== 'string' || result === '' || result.length > KEPT_RESULT_CHARS_MAX)
+      return false
+    if (!isVersion(decree) || !isVersion(askedIn) || !isWhole(endsAt) || endsAt % STEP_MS !== 0) return false
+    if ((owner !== null && typeof owner !== 'string') || this.records.get(tag.id) !== undefined) return false
+    this.add({
+      id: tag.id,
+      fingerprint: tag.fingerprint,
+      owner,
+      decree,
+      askedIn,
+      endsAt,
+      result,
+      isOfLease: ofLease === 1,
+    })
     return true
   }
 }
 
-function* linesOf(records: readonly IdempotencyRecord[]): Generator<readonly unknown[], undefined> {
-  for (const { id, fingerprint, owner, decree, askedIn, endsAt, result } of records)
-    yield [true, id, fingerprint, owner, decree, askedIn, endsAt, result]
+function* linesOf(limitBytes: number, records: Iterable<IdempotencyRecord>): Generator<readonly unknown[], undefined> {
+  if (limitBytes !== RECORDS_BYTES_MAX) yield [true, limitBytes]
+  for (const { id, fingerprint, owner, decree, askedIn, endsAt, result, isOfLease } of records) {
+    const line = [true, id, fingerprint, owner, decree, askedIn, endsAt, result]
+    yield isOfLease ? [...line, 1] : line
+  }
 }
 
 const endAfter = (reading: number): number => Math.ceil((reading + RECORD_MS) / STEP_MS) * STEP_MS

@@ -8,6 +8,7 @@ import {
   HISTORY_LEVEL,
   IDEMPOTENCY_LEVEL,
   LOCK_QUOTAS_LEVEL,
+  PACKED_RECORDS_LEVEL,
 } from '../feature-level.ts'
 import { invariant } from '../invariant.ts'
 import { KEY_VALUE, type Law, type Restoring } from '../law.ts'
@@ -21,7 +22,7 @@ import {
 } from '../limits.ts'
 import type { Answer, GetAnswer } from '../operations/answers.ts'
 import type { Reason } from '../operations/fields.ts'
-import { type Tag, tagOf } from '../operations/idempotency.ts'
+import { REPEATED, type Tag, tagOf } from '../operations/idempotency.ts'
 import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.ts'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.ts'
 import { type Question, readQuestion } from '../operations/questions.ts'
@@ -39,7 +40,7 @@ import {
 import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.ts'
 import { incremented, isWithinBounds } from './counters.ts'
 import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.ts'
-import { IdempotencyRecords } from './idempotency-records.ts'
+import { IdempotencyRecords, type RecordBudgetUse } from './idempotency-records.ts'
 import { readingOf, swept, UNSWEPT } from './key-clock.ts'
 import { keyOf } from './key-order.ts'
 import { spanOfRange } from './key-spans.ts'
@@ -132,6 +133,7 @@ export class KeyValueLaw implements Law {
   /** Sets the feature level at which the parliament was founded, and that level's default memory limit. */
   founded(level: number): void {
     this.level = level
+    this.records.setLevel(level)
     this.bytesMax = level > FIRST_LEVEL ? MEMORY_MAX_DEFAULT : null
   }
 
@@ -146,6 +148,7 @@ export class KeyValueLaw implements Law {
     if (this.level < HISTORY_LEVEL && level >= HISTORY_LEVEL && this.expiringCount > 0)
       this.clock = { at: this.clock.at, sweptAt: Math.max(this.clock.sweptAt, time) }
     this.level = level
+    this.records.setLevel(level)
   }
 
   /**
@@ -179,7 +182,9 @@ export class KeyValueLaw implements Law {
       return typeof result === 'string' ? { refused: result } : result
     }
     const answer = tag === null ? carryOut() : this.once(tag, operation, { number, time }, asker, carryOut)
-    if ('refused' in answer) return encodeJson(answer)
+    // The answer to a repeated cas has its value, which may fit into a frame only if it is attached.
+    if ('refused' in answer && (answer.refused !== REPEATED || this.level < PACKED_RECORDS_LEVEL))
+      return encodeJson(answer)
     return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
@@ -244,6 +249,8 @@ export class KeyValueLaw implements Law {
       case 'limit':
         this.bytesMax = operation.bytes
         return { limit: operation.bytes, used: this.bytes + this.leases.bytes }
+      case 'limitRecords':
+        return this.records.limit(operation.bytes)
       case 'limitPrefix':
         return this.prefixes.set(operation.prefix, operation.bytes, this.entries, leases)
       case 'lease': {
@@ -712,9 +719,19 @@ export class KeyValueLaw implements Law {
     return this.entries.expiringCount
   }
 
-  /** @internal How many records of idempotency keys there are, and their memory. */
-  get recordUse(): { readonly count: number; readonly bytes: number } {
-    return { count: this.records.size, bytes: this.records.usedBytes }
+  /** @internal How many records of idempotency keys there are, their memory, and the heap that their index takes. */
+  get recordUse(): IdempotencyRecords['use'] {
+    return this.records.use
+  }
+
+  /** @internal The memory that the records may take in all. */
+  get recordLimitBytes(): number {
+    return this.records.limitBytes
+  }
+
+  /** @internal */
+  get recordBudgets(): RecordBudgetUse[] {
+    return this.records.budgets
   }
 
   /**

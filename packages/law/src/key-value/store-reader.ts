@@ -32,8 +32,10 @@ export class StoreReader {
 
   add(piece: Uint8Array): void {
     for (const line of this.lines.linesIn(piece))
-      if (this.head === null) this.head = headOf(line, this.law)
-      else this.addLine(line, this.head)
+      if (this.head === null) {
+        this.head = headOf(line, this.law)
+        this.records.setLevel(this.head.level)
+      } else this.addLine(line, this.head)
   }
 
   finish() {

@@ -1,4 +1,4 @@
-import { isAttachedForm, jsonPartOf } from '../attached-texts.ts'
+import { isAttachedForm, jsonPartOf, parseAttached } from '../attached-texts.ts'
 import { decodeUtf8, encodeUtf8, joined } from '../encoding.ts'
 import type { Refusal } from './answers.ts'
 import { startsWith } from './fields.ts'
@@ -16,6 +16,11 @@ export interface Tag {
   readonly id: string
   readonly fingerprint: string
 }
+
+const TAG = new RegExp(`^[\\w-]{${ONCE_ID_CHARS}} [\\w-]{${FINGERPRINT_CHARS}}$`)
+
+export const isTag = (tag: Record<keyof Tag, unknown>): tag is Tag =>
+  typeof tag.id === 'string' && typeof tag.fingerprint === 'string' && TAG.test(`${tag.id} ${tag.fingerprint}`)
 
 const FIELD = encodeUtf8(',"once":"')
 /** The length of the field with its value, and the closing brace of the operation. */
@@ -41,7 +46,13 @@ export function tagOf(body: Uint8Array): Tag | null {
  * The answers to a tagged operation that was not carried out. They are refusals, so that whoever reads a ledger knows
  * that the decree has changed nothing.
  */
-export type OnceRefusal = Repeated | { readonly refused: typeof ID_REUSED | typeof NO_ROOM_FOR_RECORD }
+export type OnceRefusal = Repeated | { readonly refused: typeof ID_REUSED } | NoRoom
+
+interface NoRoom {
+  readonly refused: typeof NO_ROOM_FOR_RECORD
+  /** From `PACKED_RECORDS_LEVEL` on: in how many ms the oldest record ends. There is no room before that. */
+  readonly retryMs?: number
+}
 
 export interface Repeated extends Refusal {
   readonly refused: typeof REPEATED
@@ -67,6 +78,8 @@ export const NO_ROOM_FOR_RECORD = 'once: there is no room for another record'
 
 const REFUSAL_START = encodeUtf8('{"refused":"once: ')
 
+export const isOnceRefusal = (answer: Uint8Array): boolean => startsWith(answer, REFUSAL_START)
+
 /** Parses the answer to a tagged operation; returns null if it is the answer of the operation itself. */
 export const readOnceRefusal = (answer: Uint8Array): OnceRefusal | null =>
-  startsWith(answer, REFUSAL_START) ? JSON.parse(decodeUtf8(answer) ?? '') : null
+  isOnceRefusal(answer) ? (parseAttached(answer) as OnceRefusal) : null

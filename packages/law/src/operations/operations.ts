@@ -7,9 +7,10 @@ import {
   LEASES_LEVEL,
   LOCK_MODES_LEVEL,
   MEMORY_LIMIT_LEVEL,
+  PACKED_RECORDS_LEVEL,
   PREFIX_LIMITS_LEVEL,
 } from '../feature-level.ts'
-import { KEY_BYTES_MAX, MEMORY_MAX_LEAST } from '../limits.ts'
+import { KEY_BYTES_MAX, MEMORY_MAX_LEAST, RECORDS_BYTES_MOST } from '../limits.ts'
 import type { Answer } from './answers.ts'
 import {
   BAD_KEY,
@@ -40,6 +41,7 @@ export type Operation =
   | ({ readonly op: 'cas'; readonly key: string; readonly to: string } & CasCondition)
   | Limit
   | LimitPrefix
+  | LimitRecords
   | Transact
   | LeaseOperation
 
@@ -68,6 +70,12 @@ export interface LimitPrefix {
   readonly op: 'limitPrefix'
   readonly prefix: string
   readonly bytes: number | null
+}
+
+/** Sets the budget for the idempotency records of writes, from feature level 11 on. */
+export interface LimitRecords {
+  readonly op: 'limitRecords'
+  readonly bytes: number
 }
 
 export interface OperationRow<T> extends Row<T> {
@@ -159,6 +167,16 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     accesses: ({ lock }) => writes('the lock', lock),
     shown: { lock: 'string', token: 'number' },
     text: ({ lock, token }) => `free ${lock} with token ${token}`,
+  },
+  limitRecords: {
+    level: PACKED_RECORDS_LEVEL,
+    read: ({ bytes }) =>
+      isVersion(bytes) && bytes >= MEMORY_MAX_LEAST && bytes <= RECORDS_BYTES_MOST
+        ? { op: 'limitRecords', bytes }
+        : `${BAD_LIMIT} to ${RECORDS_BYTES_MOST}`,
+    accesses: () => [{ kind: 'govern', what: 'set the budget for idempotency keys' }],
+    shown: { bytes: 'number' },
+    text: ({ bytes }) => `limitRecords ${bytes}`,
   },
 }
 

@@ -38,7 +38,7 @@ function setUp(level = LATEST_LEVEL) {
 }
 
 test('the bytes of level 10: a tag, its answers, and its line in a snapshot', () => {
-  const { law, text } = setUp()
+  const { law, text } = setUp(10)
   const body = withTag(putBody('a', '1'), tag('k'))
   expect(textOf(body)).toBe('{"op":"put","key":"a","value":"1","once":"k_______________f_______"}')
   expect([text(body), text(body), text(withTag(putBody('a', '2'), tag('k', 'g')))]).toEqual([
@@ -91,8 +91,8 @@ test('records need no room in the store, and take none', () => {
   expect(law.use.usedBytes).toBe(usedBytes)
 })
 
-test('an account fills half of the budget, no record is evicted, and only tagged writes are refused', () => {
-  const { law, apply, pass } = setUp()
+test('at level 10 an account fills half of the budget, no record is evicted, and only tagged writes are refused', () => {
+  const { law, apply, pass } = setUp(10)
   apply(putBody('large', 'x'.repeat(KEPT_RESULT_CHARS_MAX - 100)))
   const read = transactBody({ if: [], then: [{ get: 'large' }], else: [] })
   const fill = (owner?: string) => {
@@ -106,7 +106,7 @@ test('an account fills half of the budget, no record is evicted, and only tagged
   pass(RECORD_MS)
   expect(apply(withTag(read, tag('a0')), 'a').refused).toBe(REPEATED)
   pass(1)
-  expect([law.recordUse, law.dueInMs(0)]).toEqual([{ count: 0, bytes: 0 }, Number.POSITIVE_INFINITY])
+  expect([law.recordUse, law.dueInMs(0)]).toMatchObject([{ count: 0, bytes: 0 }, Number.POSITIVE_INFINITY])
 })
 
 describe('the record of a lease', () => {

@@ -314,6 +314,21 @@ async function limitPrefix(values: Values<typeof citizenSettings>, word: string,
   return EXIT.DONE
 }
 
+const limitRecords = command({
+  usage: 'limit-records <size>',
+  describe: "set how much memory the records of HTTP's idempotency keys may take, on every priest",
+  settings: citizenSettings,
+  args: { size: 'from 1MiB to 2GiB; 64MiB by default' },
+  examples: [['decree limit-records 256MiB', 'for 8,000 keyed puts a second']],
+  run: async ({ values, args: { size: given = '' }, json }) => {
+    const bytes = memoryArgument(given)
+    const { decree, ...result } = await asCitizen(values, (citizen, signal) => citizen.limitRecords(bytes, { signal }))
+    const line = `decree ${decree}: idempotency keys may take ${sizeText(result.limit)}, and take ${sizeText(result.used)}`
+    print(json, { decree, result }, line)
+    return EXIT.DONE
+  },
+})
+
 const transact = command({
   usage: 'transact',
   describe: 'change and read several keys at once. The exit code is 1 if a condition did not hold',
@@ -371,5 +386,6 @@ export const decrees = [
   longForm(increment),
   transact,
   limit,
+  limitRecords,
   propose,
 ]

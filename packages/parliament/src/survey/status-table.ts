@@ -8,6 +8,7 @@ import {
   lawTrouble,
   type Problem,
   problemsWithoutVerdict,
+  recordsText,
   rollOf,
   showInvisible,
   sizeText,
@@ -203,9 +204,14 @@ export function rightsText(lines: readonly StatusLine[]): string | null {
   return `The ${isAccount ? 'account' : 'entry'} ${latest.entry} may write ${named(write)}, and read ${named(read)}.${limited}`
 }
 
-/** A line for each prefix that has a limit. */
-export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
-  (latestStoreOf(lines)?.prefixes ?? []).map((quota) => `The prefix ${quotaText(quota)}.`)
+/** A line for each prefix that has a limit, and for each budget of idempotency records that is in use. */
+export function quotaTexts(lines: readonly StatusLine[]): string[] {
+  const { prefixes = [], records = [] } = latestStoreOf(lines) ?? {}
+  return [
+    ...prefixes.map((quota) => `The prefix ${quotaText(quota)}.`),
+    ...records.map((budget) => `${recordsText(budget).replace('the', 'The')}.`),
+  ]
+}
 
 type Quota = ReturnType<typeof fullestPrefixes>[number]
 

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
+import { transactBody, withTag } from '@paxon/law'
 import { DISK_WARN_BYTES } from '@paxon/wire'
 import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
 import { SECRET } from '../../../../testing/citizen/rights-island.ts'
@@ -184,6 +185,17 @@ const CAUSES: readonly Cause[] = [
       await settled(island, citizen.limitMemory(2 ** 20))
       for (let i = 0; (island.president.status.store?.usedPercent ?? 0) < 80; i++)
         await settled(island, citizen.put(`key ${i}`, 'v'.repeat(10_000)))
+    },
+  },
+  {
+    what: 'the room for idempotency keys fills up',
+    fires: ['PaxonIdempotencyKeysNearlyFull'],
+    once: async ({ island, citizen }) => {
+      await settled(island, citizen.limitRecords(2 ** 20))
+      await settled(island, citizen.put('job', 'v'.repeat(4_000)))
+      const read = transactBody({ if: [], then: [{ get: 'job' }], else: [] })
+      for (let i = 0; i < 170; i++)
+        await settled(island, citizen.propose(withTag(read, { id: `${i}`.padEnd(16, '_'), fingerprint: 'ffffffff' })))
     },
   },
   {

@@ -17,7 +17,7 @@ import {
   TIMING,
   whyText,
 } from '@paxon/synod'
-import { quoted, STORE_WARN_PERCENT } from '@paxon/wire'
+import { quoted, RECORDS_SECTION, recordsText, runbookAt, STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Log } from './log.ts'
 
 const CAUGHT_UP_PAUSE_MS = 3_000
@@ -271,14 +271,16 @@ function stepsReached(usedPercent: number, before: number): number {
   return Math.max(stepsAt(usedPercent), Math.min(before, stepsAt(usedPercent + STORE_STEP_SLACK)))
 }
 
-/** Logs when the key-value store or a prefix with a limit is nearly full, and when it has space again. */
+/** Logs when the store, a prefix with a limit or a budget of records is nearly full, and when it has space again. */
 export class StoreLog {
   private readonly log: Log
-  private readonly store: Pick<KeyValueLaw, 'use'> & Partial<Pick<KeyValueLaw, 'prefixUse'>>
+  private readonly store: Pick<KeyValueLaw, 'use'> & Partial<Pick<KeyValueLaw, 'prefixUse' | 'recordBudgets'>>
   /** How many of `STORE_STEPS` the store has reached. */
   private reached = 0
   /** `reached` for each prefix that has reached any step. */
   private reachedBy: ReadonlyMap<string, number> = new Map()
+  /** `reached` for the fullest budget of idempotency records. */
+  private reachedByRecords = 0
 
   constructor(log: Log, store: StoreLog['store']) {
     this.log = log
@@ -300,6 +302,20 @@ export class StoreLog {
         `finds that the store has room again: it is ${use.usedPercent}% full`,
       )
     this.tickPrefixes()
+    this.tickRecords()
+  }
+
+  private tickRecords(): void {
+    const [use] = (this.store.recordBudgets ?? []).sort((a, b) => b.usedPercent - a.usedPercent)
+    const before = this.reachedByRecords
+    this.reachedByRecords = stepsReached(use?.usedPercent ?? 0, before)
+    if (use !== undefined && this.reachedByRecords > before)
+      this.log.warn(
+        { event: 'records nearly full', ...use },
+        `finds that ${recordsText(use)}: see ${runbookAt(RECORDS_SECTION)}`,
+      )
+    else if (this.reachedByRecords === 0 && before > 0)
+      this.log.info({ event: 'records have room' }, 'finds that there is room for idempotency keys again')
   }
 
   private tickPrefixes(): void {

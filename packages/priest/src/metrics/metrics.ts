@@ -125,6 +125,11 @@ function ofCitizens({ status, counts, member, citizens, storeRefusals }: Metrics
     gauge('paxon_lock_waiters', law?.lockCount.waiters, 'Places in the queues of all locks.'),
     gauge('paxon_idempotency_records', law?.recordUse.count, 'Idempotency keys that are remembered.'),
     gauge('paxon_idempotency_bytes', law?.recordUse.bytes, 'Memory that their records take.'),
+    gauge(
+      'paxon_idempotency_used_ratio',
+      status.store && Math.max(0, ...(status.store.records ?? []).map(({ usedPercent }) => usedPercent / 100)),
+      'How near the caller with the most records is to being refused.',
+    ),
     gauge('paxon_keys', store?.keys, 'Keys in the store.'),
     gauge('paxon_keys_expiring', law?.expiringCount, 'Keys that have a time to live.'),
     gauge(

@@ -1,6 +1,7 @@
 import {
   BAD_KEY,
   cutText,
+  isOnceRefusal,
   isRenewal,
   isVoiding,
   nameOfOperation,
@@ -153,7 +154,8 @@ export class ClientRecord {
     this.sent(bytes)
     if (reply.type === 'error') this.refused(reply.code, isAccountLimit(reply) ? 'account-limit' : undefined)
     else if (reply.type !== 'answer') return
-    else if (isStoreRefusal(reply.body)) {
+    // A replay is a success, and the HTTP API counts a request that finds no room for its record.
+    else if (isStoreRefusal(reply.body) && !isOnceRefusal(reply.body)) {
       this.refused('REFUSED_BY_LAW')
       this.keeper.refusedByStore()
     }

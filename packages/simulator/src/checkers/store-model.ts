@@ -146,6 +146,7 @@ export class StoreModel {
       }
       case 'limit':
       case 'limitPrefix':
+      case 'limitRecords':
         return null
       case 'lease':
         this.leases.set(decree, decree, asked.ttl)

@@ -197,6 +197,17 @@ export function storeProblems(store: PriestStatus['store']): Problem[] {
   return [problem('store', null, `the store is ${usedPercent}% full${room}`)]
 }
 
+export const RECORDS_SECTION = 'no-room-for-idempotency-keys'
+
+export type RecordBudget = NonNullable<NonNullable<PriestStatus['store']>['records']>[number]
+
+export const recordsText = ({ of, usedBytes, limitBytes, usedPercent }: RecordBudget): string =>
+  `the idempotency keys of ${showInvisible(of)} take ${sizeText(usedBytes)} of ${sizeText(limitBytes)}, and their busiest caller has ${usedPercent}% of its share`
+
+/** Describes nearly full budgets of records. As with a prefix, one caller is affected, so no deploy is blocked. */
+export const recordNotes = (store: PriestStatus['store']): string[] =>
+  (store?.records ?? []).filter(({ usedPercent }) => usedPercent >= STORE_WARN_PERCENT).map(recordsText)
+
 /** The prefixes with a limit, the fullest first. */
 export const fullestPrefixes = (store: PriestStatus['store']) =>
   (store?.prefixes ?? []).toSorted((a, b) => b.usedPercent - a.usedPercent)

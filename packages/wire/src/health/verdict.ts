@@ -14,6 +14,8 @@ import {
   type Problem,
   prefixNotes,
   problem,
+  RECORDS_SECTION,
+  recordNotes,
   rightsProblems,
   runbookAt,
   storeProblems,
@@ -192,6 +194,7 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
     ...divergedTexts(toldIn(all)).map((text) => note(text, 'a-ledger-is-in-doubt')),
     ...snapshotTexts(toldIn(all)).map((text) => note(text, PROBLEM_SECTIONS.law)),
     ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
+    ...recordNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, RECORDS_SECTION)),
   ]
 }
 

@@ -3,7 +3,7 @@ import type { Follower } from '../../live/follower.ts'
 import { HAPPENINGS_MAX, type Happening, storeOf } from '../../live/history.ts'
 import { countOf } from '../../live/value-texts.ts'
 import { byId, html, patch, remark } from '../elements.ts'
-import { quotaBar } from './teams.ts'
+import { quotaBar, recordsBar } from './teams.ts'
 
 // The overview's panels for store usage and recent events.
 
@@ -23,6 +23,7 @@ export function showStore({ priests }: Follower): void {
     ),
     remark(`${countOf(keys, 'key')} in ${sizeText(usedBytes)}, ${limit}`),
     ...(store.prefixes ?? []).map(quotaBar),
+    ...(store.records ?? []).map(recordsBar),
   )
 }
 

@@ -1,4 +1,4 @@
-import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
+import { type ClientCounts, fullestPrefixes, type RecordBudget, STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
 import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.ts'
 import type { Follower } from '../../live/follower.ts'
 import { storeOf } from '../../live/history.ts'
@@ -30,6 +30,11 @@ export function quotaBar(quota: Quota): HTMLElement {
   const { prefix, usedPercent, limitBytes } = quota
   const name = link({ view: 'keys', prefix }, oneLine(prefix))
   return bar(name, `${usedPercent}% of its quota of ${sizeText(limitBytes)}`, usedPercent / 100, isTight(quota))
+}
+
+export function recordsBar({ of, usedBytes, limitBytes, usedPercent }: RecordBudget): HTMLElement {
+  const text = `${sizeText(usedBytes)} of ${sizeText(limitBytes)}; the busiest caller has ${usedPercent}% of its share`
+  return bar(`Idempotency keys of ${of}`, text, usedPercent / 100, usedPercent >= STORE_WARN_PERCENT)
 }
 
 function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
