@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Citizen } from '@paxon/citizen'
+import type { Citizen, Tx } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 
 /** A loop that only awaits the library must leave room for timers, or no lock would be renewed. */
@@ -44,6 +44,19 @@ async function stepsUntilTimer(step: () => Promise<unknown>): Promise<number> {
 
 /** Each has a backlog, or ends at once and is asked on. */
 const ITERATORS: Record<string, () => AsyncIterable<unknown>> = {
+  async *Tx() {
+    const [begun, ended] = [Promise.withResolvers<Tx>(), Promise.withResolvers<void>()]
+    const call = citizen.atomically((tx) => {
+      begun.resolve(tx)
+      return ended.promise
+    })
+    try {
+      yield* (await begun.promise).list({ prefix: 'k/' })
+    } finally {
+      ended.resolve()
+      await call
+    }
+  },
   'citizen.backup': () => citizen.backup(),
   'citizen.history': () => citizen.history({ prefix: 'k/' }),
   'citizen.leaders': () => citizen.leaders('k/0', { signal }),
@@ -58,7 +71,9 @@ const ITERATORS: Record<string, () => AsyncIterable<unknown>> = {
 test('these are all calls of the public types that return an iterator', () => {
   const reference = readFileSync(join(__dirname, '../../../docs/reference/LIBRARY.md'), 'utf8')
   const sections = reference.split(/^### /m).map((text) => ({ name: text.slice(0, text.indexOf('\n')), text }))
-  const derived = sections.filter(({ text }) => /extends `Async(Itera|Generator)/.test(text)).map(({ name }) => name)
+  const derived = sections
+    .filter(({ text }) => /(extends `|^type .* = )Async(Itera|Generator)/m.test(text))
+    .map(({ name }) => name)
   const returned = new RegExp(`\\)(: | => )(Promise<)?(AsyncItera|AsyncGenerator|${derived.join('|')})`)
   const found = sections.filter(({ text }) => returned.test(text)).map(({ name }) => name)
   expect(found.sort()).toEqual(Object.keys(ITERATORS).sort())
