@@ -190,7 +190,7 @@ describe('a planted bug is found:', () => {
   test('an update that throws or changes nothing counts on a predecessor that has failed', async () => {
     const { settle } = SentWrite.prototype
     jest.spyOn(SentWrite.prototype, 'settle').mockImplementation(function (this: SentWrite, result) {
-      settle.call(this, result ?? { decree: Number.MAX_SAFE_INTEGER, value: this.value, version: 1 })
+      settle.call(this, result ?? { decree: Number.MAX_SAFE_INTEGER, value: this.to.value, version: 1 })
     })
     const flaws = { ...CAREFUL, throws: 0.3, 'is slow': 0.05 }
     expect(await firstComplaint(only({ jobs: ['write'], flaws, lifeMs: 1e9 }))).toMatch(/which the key never had/)
