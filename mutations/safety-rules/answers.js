@@ -175,6 +175,16 @@ export const ANSWERS = [
     test: ['packages/http/test/idempotency.heavy.test.ts', 'concurrent attempts count once'],
   },
   {
+    name: 'old-attempt-after-pause',
+    edit: ['packages/http/src/door.ts', 'this.host.hasJustWoken?.()', 'false'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'a priest that wakes after the record has ended'],
+  },
+  {
+    name: 'granted-after-409',
+    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'once === null && token === null', 'token === null'],
+    test: ['packages/http/test/idempotency.heavy.test.ts', 'a repeat that gives up gets no 409'],
+  },
+  {
     name: 'shared-records-changed',
     edit: ['packages/law/src/key-value/packed-records.ts', 'if (chunk.isShared) Object', 'if (false) Object'],
     test: ['packages/law/test/key-value/packed-records.test.ts', 'a frozen list stays as it was'],

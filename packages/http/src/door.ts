@@ -179,6 +179,12 @@ export class Door implements HttpDoor {
     countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
     await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
+    // The request may have lain in a socket for longer than the record of its repeat has lasted.
+    if (idempotencyKey !== null && this.host.hasJustWoken?.())
+      throw new ParliamentError(
+        'BEHIND',
+        `${this.host.name} has just woken from a pause: ask again, or another priest.`,
+      )
     const share = LASTING_SHARES[route.path]
     if (share !== undefined) this.admitLasting(request, share)
     const query = mark < 0 ? '' : target.slice(mark + 1)

@@ -1,5 +1,5 @@
 import { attachedQuestion, KEPT_RESULT_CHARS_MAX, KeyValueLaw, putBody, RECORD_MS, withTag } from '@paxon/law'
-import { httpToken } from '@paxon/messenger'
+import { httpToken, MemoryNetwork } from '@paxon/messenger'
 import { judgeHealth } from '@paxon/wire'
 import { citizenOf, failure, said, settled } from '../../../testing/citizen/citizen.ts'
 import { RightsIsland, SECRET, secretOf } from '../../../testing/citizen/rights-island.ts'
@@ -554,4 +554,53 @@ test('the repeat of a cas gets its result, although JSON makes that larger than 
   const first = await ask('alpha', 'POST /v1/cas', body, 'one')
   const { status, json } = await ask('beta', 'POST /v1/cas', body, 'one')
   expect([first.status, status, json.version, json.value === body.to]).toEqual([200, 200, first.json.version, true])
+})
+
+test('a priest that wakes after the record has ended refuses the attempt that has waited in its socket', async () => {
+  const { island, ask, citizen, done } = await setUp()
+  const { president, follower } = island
+  const order = (at: string, key = 'order') => ask(at, 'POST /v1/increment', { key: 'orders' }, key)
+  follower.freeze()
+  expect(await order(president.name)).toMatchObject({ status: 200 })
+  for (let ms = 0; ms < RECORD_MS + 60_000; ms += 100) {
+    island.clock.advance(99)
+    await island.pass(1)
+  }
+  follower.thaw()
+  const refusal = { status: 503, json: { error: { code: 'BEHIND', outcome: 'none' } } }
+  expect(await order(follower.name)).toMatchObject(refusal)
+  await island.pass(5_000)
+  expect(await order(follower.name)).toMatchObject(refusal)
+  expect(await ask(follower.name, 'PUT /v1/keys/plain', 'v')).toMatchObject({ status: 200 })
+  expect((await done(citizen.get('orders'))).value).toBe('1')
+  await island.pass(5_000)
+  expect(await order(follower.name, 'next')).toMatchObject({ status: 200 })
+})
+
+test('a repeat that gives up gets no 409 while an earlier attempt can still join the queue', async () => {
+  const { island, send, ask, done } = await setUp()
+  const { hub, president } = island
+  const [first, second] = NAMES.filter((name) => name !== president.name)
+  const holder = citizenOf(island, [president.name], { network: new MemoryNetwork(hub, 'holder') })
+  const held = await done(holder.acquire('nightly'))
+  for (const at of [first, second]) await ask(at, 'PUT /v1/keys/earlier', '', at)
+  island.delayMs = () => 2
+  const lock = (at: string, more = {}) => send(at, 'POST /v1/lock', { name: 'nightly', ttlMs: 60_000, ...more }, 'one')
+  // The first attempt has begun its lease, and its request for the lock is stuck on the way to the president.
+  hub.cut(president.name, second)
+  const { applied } = president.status
+  const attempt = lock(first)
+  await island.until(() => president.status.applied > applied)
+  hub.cut(first, president.name)
+  await island.pass(50)
+  attempt.hangUp()
+  const repeat = lock(second, { waitMs: 0 })
+  await island.pass(5)
+  hub.mend(president.name, second)
+  const { status } = await done(repeat.reply)
+  hub.mend(first, president.name)
+  await island.pass(500)
+  await done(held.release())
+  const { holders } = await done(holder.lockStatus('nightly'))
+  expect([status, holders.length]).toEqual([504, 1])
 })

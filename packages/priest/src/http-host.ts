@@ -52,6 +52,8 @@ export interface HttpHost {
   urls(): readonly string[]
   /** The addresses at which clients reach the priests, by name. Priests that were removed are left out. */
   priests?(): ReadonlyMap<string, string>
+  /** Whether the process has just stood still for over a minute, so that a request may have waited that long. */
+  hasJustWoken?(): boolean
   /** The last decree that the priest's law has applied. */
   applied(): number
   /** Whether the priest hears a president, and its law may be read. */

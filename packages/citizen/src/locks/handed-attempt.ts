@@ -91,7 +91,8 @@ export class HandedAttempt {
     try {
       return await send((answer) => {
         const { token, waiting } = decode(readLockAnswer, answer.body, 'unknown')
-        if (token === null && waiting === undefined) this.#placed.delete(lease)
+        // With a key, another attempt's request for the lock may still be in flight, which only `withdraw` rules out.
+        if (once === null && token === null && waiting === undefined) this.#placed.delete(lease)
         return read(answer)
       })
     } catch (error) {
