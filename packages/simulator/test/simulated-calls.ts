@@ -15,7 +15,7 @@ export const SIMULATED = words(`
   accounts.add accounts.set accounts.rotate accounts.finishRotation accounts.remove
   locks.request lease.end lease[Symbol.asyncDispose] held.release held[Symbol.asyncDispose]
   registration.set registration.end registration[Symbol.asyncDispose] consuming.end tx.get tx.put tx.delete
-  tx.list ListOptions.limit
+  tx.list ListOptions.limit consuming[Symbol.asyncDispose]
 
   CallOptions.signal CallOptions.deadlineMs CallOptions.failFast WriteOptions.lock AtomicallyOptions.lock
   PutOptions.lease KeyTtl.ttlMs PutAllOptions.onProgress IncrementOptions.by IncrementOptions.ttlMs

@@ -245,10 +245,10 @@ class Instance {
     this.program.check(call, (replay) => (hasConflict(replay) ? null : `${what} without a reason`))
   }
 
-  /** Calls `end`. If `end` resolves, the batch that was in flight must have passed. */
-  private async end(attempt: Attempt): Promise<void> {
+  /** Calls `end`, or disposes of the consumer. If that resolves, the batch that was in flight must have passed. */
+  private async end(attempt: Attempt, how: 'end' | typeof Symbol.asyncDispose): Promise<void> {
     this.isEnding = true
-    const call = await this.program.call('end', async () => await this.consuming?.end?.(), { lasts: true })
+    const call = await this.program.call('end', async () => await this.consuming?.[how]?.(), { lasts: true })
     const hasPassed = (replay: Replay) => attempt.decreesIn(replay).length > 0
     if (call.outcome === 'done') this.program.check(call, (replay) => (hasPassed(replay) ? null : 'its batch is lost'))
   }
@@ -285,7 +285,9 @@ class Instance {
     if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
     const meets = (share: number) => !program.scene.isCalm && chance.happens(share)
     if (meets(CONFLICT_SHARE)) await program.citizen.put(SUM, attempt.value + RIVAL).catch(() => {})
-    if (meets(program.scene.isDrill ? DRILL_END_SHARE : END_SHARE)) void this.end(attempt)
+    if (meets(program.scene.isDrill ? DRILL_END_SHARE : END_SHARE))
+      // Disposing of a consumer that has already failed resolves, although its batch is lost.
+      void this.end(attempt, !lock.signal.aborted && chance.happens(0.5) ? Symbol.asyncDispose : 'end')
     await program.stumble(chance, lock.signal)
     attempt.mayPass = !lock.signal.aborted
   }
