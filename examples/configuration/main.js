@@ -8,8 +8,8 @@ const CHANGES = [
 
 async function main(at) {
   const citizen = await Citizen.connect({ at })
-  // With a schema as the second argument, a wrong value never reaches the service.
-  const settings = citizen.json('config/')
+  // With a schema as the second argument, a wrong value never reaches the service. It goes on with the last valid one.
+  const settings = citizen.json('config/', undefined, { onInvalid: (error) => console.error(error.message) })
   await citizen.deletePrefix('config/')
   await settings.put('log', 'info')
   // If the priests have no majority when the service starts, the mirror waits for them up to an hour.

@@ -516,12 +516,14 @@ describe('await using a citizen', () => {
     expect(alpha.parliament.executed.map((body) => JSON.parse(body).op)).toEqual(['lease', 'end'])
   })
 
-  test('keeps time to give its locks back when a call never ends', async () => {
+  test('keeps time to give its other locks back when the function of one never ends', async () => {
     const { world, ada, bob } = setUp()
+    await world.until(ada.acquire('other'))
     void ada.runOnce('job', () => new Promise(() => {}))
     await world.pass(100)
     await world.until(ada[Symbol.asyncDispose](), 10_000)
-    expect(await world.until(bob.lockStatus('job'))).toMatchObject({ holders: [] })
+    const holders = async (name: string) => (await world.until(bob.lockStatus(name))).holders.length
+    expect([await holders('job'), await holders('other')]).toEqual([1, 0])
   })
 
   test('does not cut short the end of a lease that is under way', async () => {

@@ -98,7 +98,7 @@ story('configuration and flags: a service has the valid values, or knows that it
     .replace(/^ *await (citizen.deletePrefix|settings.put).*/gm, '')
     .replace('CHANGES.shift()', '() => {}')
   function serve() {
-    const console = { log: jest.fn(), warn: jest.fn() }
+    const console = { log: jest.fn(), warn: jest.fn(), error: jest.fn() }
     start(service, { console })
     return {
       uses: () => JSON.parse(console.log.mock.lastCall?.[1] ?? 'null'),
