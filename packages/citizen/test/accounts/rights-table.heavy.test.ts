@@ -38,8 +38,9 @@ async function first(items: AsyncIterator<unknown, unknown>): Promise<void> {
 /** A cursor of another parliament leads to a gap, which ends the call. */
 async function consumeOnce(citizen: Citizen, prefix: string): Promise<void> {
   const stop = new AbortController()
-  await citizen.put('a/cursor', `p${'f'.repeat(32)}.1`)
-  await citizen.consume('a/cursor', { prefix }, () => {}, { signal: stop.signal, onGap: () => stop.abort() })
+  const name = `a/cursor of ${prefix}`
+  await citizen.put(name, `p${'f'.repeat(32)}.1`)
+  await citizen.consume(name, { prefix }, () => {}, { signal: stop.signal, onGap: () => stop.abort() })
 }
 
 const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknown>): Row[] =>

@@ -69,7 +69,10 @@ export class FileSnapshots implements SnapshotStore {
   private readonly options: FileSnapshotsOptions
   private readonly list: SnapshotList
   private readonly writers: { own: FileWriter | null; received: FileWriter | null } = { own: null, received: null }
-  /** A read buffer for reuse; null while it is in use. */
+  /**
+   * A read buffer for reuse; null while it is in use. V8 runs a full garbage collection after every 64 MiB of new
+   * buffers, which takes seconds with a large store.
+   */
   private spare: Buffer | null = null
   private isClosed = false
 
