@@ -20,7 +20,7 @@ export class LimitPace {
   refusal: ParliamentError | null = null
   /** Called for each attempt that the limit refuses, including reads and session requests. */
   onRefused: ((refusal: ParliamentError) => void) | null = null
-  /** The writes that the limit has refused, and that are not settled. */
+  /** The unsettled writes that the limit has refused, or that were refused for overtaking one of those. */
   readonly refused = new Set<Call>()
   #latest: ParliamentError | null = null
   /** The clock time at which writes last stopped waiting for the limit. */

@@ -4,6 +4,18 @@ import type { Call, KeyWrite, OwnSession } from './call.ts'
 /** The open writes of each key or prefix, in the order of their calls. */
 type Writers = Map<string, Call[]>
 
+/** The most prefixes by which one write is ordered, since each costs a scan of all open writes. */
+const PREFIXES_MAX = 4
+
+/** Replaces too many prefixes by the one that they share, which keeps the order with at least the same writes. */
+export function withFewPrefixes(writes: readonly KeyWrite[]): readonly KeyWrite[] {
+  const prefixes = writes.filter(({ kind }) => kind === 'prefix')
+  if (prefixes.length <= PREFIXES_MAX) return writes
+  let name = prefixes[0]?.name ?? ''
+  for (const prefix of prefixes) while (!prefix.name.startsWith(name)) name = name.slice(0, -1)
+  return [...writes.filter(({ kind }) => kind !== 'prefix'), { kind: 'prefix', name }]
+}
+
 /**
  * Keeps one citizen's writes of a key in the order of their calls, without holding them back. Each attempt of a write
  * names the open writes that it must not overtake, and its session refuses it until those are applied (`isPast` in the
@@ -33,9 +45,11 @@ export class WriteOrder {
       const calls = this.#writers[kind].get(name)
       const at = calls?.indexOf(call) ?? -1
       if (calls === undefined || at === -1) continue
-      if (calls.length === 1) this.#writers[kind].delete(name)
-      else if (at === 0) calls.shift()
+      // Empty the list even if it is dropped. A `Map`'s former tables still refer to it, and would keep the call alive
+      // until the next full garbage collection; see `NumberMap`.
+      if (at === 0) calls.shift()
       else calls.splice(at, 1)
+      if (calls.length === 0) this.#writers[kind].delete(name)
     }
   }
 
@@ -54,12 +68,12 @@ export class WriteOrder {
   isFollowed(call: Call): boolean {
     const { key: keys, increment: counters, prefix: prefixes } = this.#writers
     const hasLater = (calls: readonly Call[] | undefined) => (calls?.at(-1)?.id ?? 0) > call.id
-    return call.writes.some(
-      ({ kind, name }) =>
-        kind === 'prefix' ||
-        hasLater(keys.get(name)) ||
-        (kind === 'key' && hasLater(counters.get(name))) ||
-        [...prefixes.values()].some(hasLater),
+    const anyHasLater = (writers: Writers) => [...writers.values()].some(hasLater)
+    if (call.writes.length > 0 && anyHasLater(prefixes)) return true
+    return call.writes.some(({ kind, name }) =>
+      kind === 'prefix'
+        ? anyHasLater(keys) || anyHasLater(counters)
+        : hasLater(keys.get(name)) || (kind === 'key' && hasLater(counters.get(name))),
     )
   }
 

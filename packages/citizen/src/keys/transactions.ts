@@ -13,6 +13,7 @@ import {
 import { badRequest, checkFields, nameValue } from '@paxon/wire'
 import type { KeyWrite } from '../calls/call.ts'
 import { checkText, decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.ts'
+import { withFewPrefixes } from '../calls/write-order.ts'
 import { limitsOn } from '../deadline.ts'
 import { premisesOf } from '../premises.ts'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.ts'
@@ -226,11 +227,13 @@ function bodyOf(
   const writtenOtherwise = transaction.else.flatMap(writesOfStep)
   if (fence !== NO_FENCE && writtenOtherwise.length > 0)
     throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
+  const all: KeyWrite[] = []
   for (const step of [...transaction.then, ...transaction.else])
     for (const { name, kind } of writesOfStep(step)) {
       noteWrite(name, kind)
-      writes.push({ kind: 'increment' in step ? 'increment' : kind, name })
+      all.push({ kind: 'increment' in step ? 'increment' : kind, name })
     }
+  writes.push(...withFewPrefixes(all))
   return body
 }
 

@@ -47,6 +47,31 @@ describe('a release', () => {
     expect((await done(Promise.all(counts), 2_000)).map(({ value }) => value)).toEqual(many(2_000, (i) => i + 1))
   })
 
+  test('waits for no refused transactions that delete prefixes, which still pass in order', async () => {
+    const { billing, held } = await inDebt(100)
+    const clearings = many(1_100, () => billing.transact({ then: [{ deletePrefix: 'billing/old/' }] }))
+    void Promise.allSettled(clearings)
+    await island.pass(300)
+    expect(await done(Promise.all(held.map((lock) => lock.release())), 200)).not.toContain(false)
+    await done(admin.accounts.set('billing', { bandwidth: null }))
+    const decrees = (await done(Promise.all(clearings), 2_000)).map(({ decree }) => decree)
+    expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
+  })
+
+  test('waits for no puts of one key, although the limit has let through the last, which came too early', async () => {
+    await found()
+    const billing = (await team('billing')).client()
+    const held = await done(Promise.all(many(100, (i) => billing.acquire(`billing/${i}`, { ttlMs: 60_000 }))))
+    await done(admin.accounts.set('billing', { rate: 20 }))
+    island.delayMs = (from, to) => (from === 'citizen' || to === 'citizen' ? 40 : 1)
+    const putAll = (count: number) => Promise.allSettled(many(count, () => billing.put('billing/a', '1')))
+    void putAll(999)
+    await island.pass(65)
+    void putAll(100)
+    await island.pass(100)
+    expect(await done(Promise.all(held.map((lock) => lock.release())), 500)).not.toContain(false)
+  })
+
   test('has room beside refused writes that are all in doubt, and these never end with the outcome none', async () => {
     const { billing, held } = await inDebt(1)
     const puts = many(2_000, () => billing.put('billing/a', '1'))

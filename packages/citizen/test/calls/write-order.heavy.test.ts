@@ -74,6 +74,19 @@ describe('what a write names', () => {
     expect(named).toEqual([[], [2], [], [3], [3], [3, 5, 6], [7], [8, 7]])
   })
 
+  test('for a transaction with many prefixes, the writes of their common prefix, which one scan finds', async () => {
+    const { begin } = await setUp()
+    const putting = (key: string) => (citizen: Citizen) => citizen.put(key, '')
+    const clearing = (count: number) => (citizen: Citizen) =>
+      citizen.transact({ then: Array.from({ length: count }, (_, i) => ({ deletePrefix: `job/${count - i}/` })) })
+    const keys = ['job/1/a', 'job/x', 'jobs'].map(putting)
+    expect(await begin(...keys, clearing(2), clearing(500), putting('job/500/a'), putting('jobs/'))).toEqual([
+      ...[[], [], []],
+      ...[[2], [5, 2, 3]],
+      ...[[6], []],
+    ])
+  })
+
   test('nothing at a relay, whose callers have no order', async () => {
     expect(await (await setUp({ [RELAYED]: true })).begin(put, put)).toEqual([[], []])
   })
