@@ -98,3 +98,24 @@ test('a write gives no release its number while a later write of its key names t
   expect(send(1)).toHaveLength(27)
   expect(writes.filter(({ petitionId }) => petitionId === null).map(({ id }) => id)).toEqual([998, 999, 1_000])
 })
+
+test.each([
+  ['key', 'increment'],
+  ['increment', 'key'],
+  ['key', 'prefix'],
+  ['increment', 'prefix'],
+  ['prefix', 'key'],
+  ['prefix', 'increment'],
+  ['prefix', 'prefix'],
+])('nor does one of the kind %s before one of the kind %s', (earlier, later) => {
+  const { add, send, refuse } = sendQueue()
+  const writes = add(1_000, 'writes')
+  writes[998].writes = [{ kind: earlier, name: 'k' }]
+  writes[999].writes = [{ kind: later, name: 'k' }]
+  send(0)
+  writes[999].isDoubtful = true
+  refuse(writes, LIMIT)
+  add(25, 'releases')
+  expect(send(1)).toHaveLength(25)
+  expect(writes.filter(({ petitionId }) => petitionId === null).map(({ id }) => id)).toEqual([998])
+})

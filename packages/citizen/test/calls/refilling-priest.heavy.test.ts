@@ -41,3 +41,14 @@ test('a call that needs the latest level passes, although that priest is asked f
   expect(await settled(island, citizen.get('seats/1'))).toMatchObject({ value: 'ada' })
   citizen.close()
 })
+
+test('a priest announces no level that its peers only support', async () => {
+  const island = await Island.foundedWith({ holdLevel: LIVE_LEVEL }, 'alpha', 'beta', 'gamma')
+  const { president, follower } = island
+  follower.kill()
+  void follower.start()
+  await island.pass(1_000)
+  const client = island.greeting(president.name)
+  await island.pass(50)
+  expect(client.replies.filter(({ type }) => type === 'welcome')).toMatchObject([{ level: LIVE_LEVEL }])
+})
