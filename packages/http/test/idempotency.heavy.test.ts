@@ -556,6 +556,18 @@ test('the repeat of a cas gets its result, although JSON makes that larger than 
   expect([first.status, status, json.version, json.value === body.to]).toEqual([200, 200, first.json.version, true])
 })
 
+test.each([JSON.stringify({ name: 'a setting in JSON', on: true }), 'x'.repeat(2_000)])(
+  'the repeat of a transaction gets a value that was attached to the first answer, case %#',
+  async (value) => {
+    const { ask, done, citizen } = await setUp()
+    await done(citizen.put('a', value))
+    const body = { then: [{ increment: 'n' }, { get: 'a' }] }
+    const first = await ask('alpha', 'POST /v1/transact', body, 'one')
+    expect(first.json.results[1].value).toBe(value)
+    expect(await ask('beta', 'POST /v1/transact', body, 'one')).toMatchObject(sameAs(first))
+  },
+)
+
 test('a priest that wakes after the record has ended refuses the attempt that has waited in its socket', async () => {
   const { island, ask, citizen, done } = await setUp()
   const { president, follower } = island

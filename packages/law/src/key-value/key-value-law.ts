@@ -182,9 +182,10 @@ export class KeyValueLaw implements Law {
       return typeof result === 'string' ? { refused: result } : result
     }
     const answer = tag === null ? carryOut() : this.once(tag, operation, { number, time }, asker, carryOut)
-    // The answer to a repeated cas has its value, which may fit into a frame only if it is attached.
-    if ('refused' in answer && (answer.refused !== REPEATED || this.level < PACKED_RECORDS_LEVEL))
-      return encodeJson(answer)
+    // The answer to a repeated cas has its value, which may fit into a frame only if it is attached. Other
+    // repeats are short, and a transaction's values would lie too deep for the attached form.
+    const mayAttach = operation.op === 'cas' && this.level >= PACKED_RECORDS_LEVEL
+    if ('refused' in answer && !(mayAttach && answer.refused === REPEATED)) return encodeJson(answer)
     return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
