@@ -64,7 +64,7 @@ export interface JsonOptions {
 }
 
 const UNCLEAR_DIGITS =
-  'could be any of several stored numbers that JavaScript cannot tell apart. Store such numbers as strings.'
+  'has more digits than JavaScript keeps, and cannot be traced to one stored number. Store such numbers as strings.'
 
 type JsonParts = ContenderParts & RegisterParts
 

@@ -1,5 +1,6 @@
 import type { Path } from './draft.ts'
 import { DEPTH_MAX } from './fingerprint.ts'
+import { roundedIn } from './large-integers.ts'
 import { shapeBelow } from './origins.ts'
 
 // `JSON.parse` keeps only about 17 digits of a number, and forgets a spelling such as `1.50`. Programs in other
@@ -23,7 +24,7 @@ const STRINGS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*/g
 /**
  * Returns `json` with the numbers that it has taken over from `stored` spelt as they are there. A number is traced by
  * the largest unchanged part that contains it, so it is also found in an array that was reordered.
- * @param unclear returns the error for a number that could be any of several different stored ones
+ * @param unclear returns the error for a number whose stored digits cannot be determined
  */
 export function withStoredDigits(json: string, stored: string, unclear: (path: Path) => Error): string {
   const respelt = new Set<number>()
@@ -34,15 +35,22 @@ export function withStoredDigits(json: string, stored: string, unclear: (path: P
   const ids = new Map<string, number>()
   const [olds, news] = [new Set(numbersIn(stored, respelt, ids)), new Set(numbersIn(json, respelt, ids))]
   const tokens = new Map<number, string>()
+  // An item that was changed can look like another that has moved. So different numbers that look alike in the items of
+  // one array are traced only if all of them stay where they are.
+  const [oldKin, newKin] = [Map.groupBy(olds, kinOf), Map.groupBy(news, kinOf)]
+  const lookalikes = new Set([...oldKin].flatMap(([kin, numbers]) => (areEqual(numbers) ? [] : [kin])))
+  const mayBeAnother = (source: Found, target: Found, kin = kinOf(source)) =>
+    lookalikes.has(kin) &&
+    (oldKin.get(kin)?.length !== newKin.get(kin)?.length || source.path.some((step, i) => step !== target.path[i]))
   const pairBy = (placeOf: (number: Found) => number | undefined) => {
     const sources = Map.groupBy(olds, placeOf)
     for (const [place, targets] of Map.groupBy(news, placeOf)) {
       const twins = place === undefined ? [] : (sources.get(place) ?? [])
-      const areEqual = new Set(twins.map(({ token }) => exactly(token))).size <= 1
+      const isClear = areEqual(twins)
       for (const [at, target] of targets.entries()) {
         const source = twins[at]
         if (source === undefined) break
-        if (!areEqual) throw unclear(target.path)
+        if (!isClear || mayBeAnother(source, target)) throw unclear(target.path)
         tokens.set(target.index, source.token)
         olds.delete(source)
         news.delete(target)
@@ -54,8 +62,16 @@ export function withStoredDigits(json: string, stored: string, unclear: (path: P
   // What is left may have moved to another field. Only digits follow it there: a spelling belongs to its field.
   for (const old of olds) if (exactly(old.token) === exactly(String(Number(old.token)))) olds.delete(old)
   pairBy(({ token }) => Number(token))
+  // The function cannot have seen a rounded integer, so one without a source is in a copy of a stored part.
+  const rounded = roundedIn(stored)
+  for (const { token, path } of news) if (rounded.has(Number(token))) throw unclear(path)
   return mapNumbers(json, (token, index) => tokens.get(index) ?? token)
 }
+
+/** Is equal for numbers with the same value in JavaScript, whose paths differ only in the indexes of arrays. */
+const kinOf = ({ places }: Found) => places[0]
+
+const areEqual = (numbers: readonly Found[]): boolean => new Set(numbers.map(({ token }) => exactly(token))).size <= 1
 
 /** Finds the numbers that have one of `values`. @param ids numbers the descriptions of parts, alike for all texts */
 function numbersIn(json: string, values: ReadonlySet<number>, ids: Map<string, number>): Found[] {

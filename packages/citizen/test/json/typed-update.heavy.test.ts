@@ -256,17 +256,34 @@ describe('stored numbers stay digit for digit', () => {
     ['as the whole value', A, (old) => old, A],
     [
       'in items that are reordered',
-      `[{"id":1,"x":${A}},{"id":2,"x":${B}}]`,
+      `[{"id":1,"x":${A}},{"id":2,"x":1.50}]`,
       (old: unknown[]) => old.toReversed(),
-      `[{"id":2,"x":${B}},{"id":1,"x":${A}}]`,
+      `[{"id":2,"x":1.50},{"id":1,"x":${A}}]`,
     ],
     [
       'in an item that is changed',
       `[{"n":1,"x":${A}},{"n":5,"x":${B}}]`,
-      ([first, second]: { n: number }[]) => [second, counted(first)],
-      `[{"n":5,"x":${B}},{"n":2,"x":${A}}]`,
+      ([first, second]: { n: number }[]) => [counted(first), second],
+      `[{"n":2,"x":${A}},{"n":5,"x":${B}}]`,
     ],
     ['in spellings of one number', '[1.0,1.00,10e-1]', (old: number[]) => [7, ...old], '[7,1.0,1.00,10e-1]'],
     ['or nothing is written', `{"x":[${A},${B}]}`, ({ x }: { x: number[] }) => ({ x: x.slice(1) }), ['x', 0]],
   ])('%s', async (_, stored, change, expected) => expect(await after(stored, change)).toEqual(expected))
+
+  const items = z.array(z.object({ n }))
+  const renumbered = (first: number) => (old: { n: number }[]) =>
+    old.map((item, i) => Object.assign(item, { n: first + i }))
+
+  test.each<[string, (old: { n: number }[]) => unknown]>([
+    ['becomes equal to its neighbour', renumbered(2)],
+    ['becomes equal to one that is removed', (old) => renumbered(1)(old.slice(1))],
+  ])('an item that %s does not get its id', async (_, change) => {
+    const stored = '[{"id":1541815603606036481,"n":1},{"id":1541815603606036482,"n":2}]'
+    expect(await after(stored, change, items)).toEqual([0, 'id'])
+  })
+
+  test('the copy of an item does not get a rounded id', async () => {
+    const twice = (old: unknown[]) => [...old, ...old]
+    expect(await after('[{"id":1541815603606036481,"n":1}]', twice, items)).toEqual([1, 'id'])
+  })
 })
