@@ -258,6 +258,19 @@ test("a new account gets no replay of a removed one with its name, and a record 
   island.closeCitizens()
 })
 
+test("a replay is not among the refusals of a team's metrics", async () => {
+  const doors = new MemoryDoors()
+  const island = await RightsIsland.with({}, () => ({ http: doors.http, teamMetrics: true }))
+  const { secret } = await settled(island, island.as('shared').accounts.add('worker', { write: ['n'] }))
+  const headers = { 'idempotency-key': 'k', authorization: `Bearer ${httpToken(secret)}` }
+  const count = () =>
+    settled(island, doors.send(island.president.name, 'POST /v1/increment', { key: 'n' }, headers).reply)
+  await count()
+  expect(await count()).toMatchObject({ headers: REPLAYED })
+  expect(await island.president.priest.metrics()).toMatch(/^paxon_team_store_refused_total\{.*"worker".*\} 0$/m)
+  island.closeCitizens()
+})
+
 test("the leases of a rights file's entry count against its quota, which refuses no repeat", async () => {
   const doors = new MemoryDoors()
   const island = await RightsIsland.with({ a: { write: ['a/'] }, b: { write: ['b/'] } }, () => ({ http: doors.http }))
@@ -587,6 +600,18 @@ test('a priest that wakes after the record has ended refuses the attempt that ha
   expect((await done(citizen.get('orders'))).value).toBe('1')
   await island.pass(5_000)
   expect(await order(follower.name, 'next')).toMatchObject({ status: 200 })
+})
+
+test('a priest that stalls again before it has read its sockets still refuses keyed requests', async () => {
+  const { island, ask } = await setUp()
+  const { follower } = island
+  for (const ms of [61_000, 11_000]) {
+    follower.freeze()
+    await island.pass(ms)
+    follower.thaw()
+    await island.pass(0)
+  }
+  expect(await ask(follower.name, 'PUT /v1/keys/a', 'v', 'one')).toMatchObject(refused(503, 'BEHIND'))
 })
 
 test('a repeat that gives up gets no 409 while an earlier attempt can still join the queue', async () => {

@@ -30,7 +30,10 @@ export class Pauses {
     const { clock, ticked } = this
     const now = clock.now()
     const wall = clock.wallNow?.() ?? now
-    if (ticked !== null && Math.max(now - ticked.now, wall - ticked.wall) > LONG_PAUSE_MS) this.wokeAt = now
+    if (ticked === null) return { now, wall }
+    // A second stall must not use up the time for reading the sockets, so it begins that time anew.
+    const pauseMs = ticked.now - this.wokeAt < DRAINING_MS ? DRAINING_MS / 2 : LONG_PAUSE_MS
+    if (Math.max(now - ticked.now, wall - ticked.wall) > pauseMs) this.wokeAt = now
     return { now, wall }
   }
 }

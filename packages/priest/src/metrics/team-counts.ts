@@ -1,4 +1,4 @@
-import type { Accounts } from '@paxon/law'
+import { type Accounts, REPEATED, readOnceRefusal } from '@paxon/law'
 import { type CitizenReply, isAccountLimit } from '@paxon/wire'
 import { isStoreRefusal } from '../requests/client-record.ts'
 import type { PendingRequest } from '../requests/request.ts'
@@ -33,6 +33,8 @@ export class TeamCounts {
     if (count === undefined) return
     if (reply.type === 'error' && isAccountLimit(reply)) count.limited += 1
     if (reply.type !== 'answer') return
+    // The law answers a replay with a refusal, but its caller gets the first result.
+    if (readOnceRefusal(reply.body)?.refused === REPEATED) return
     if (isStoreRefusal(reply.body)) count.refused += 1
     else if (message.type === 'inquiry' && !isVital) count.reads += 1
     // An empty petition only says that the client is closing, and is not a write.
