@@ -79,6 +79,11 @@ export const READS = [
     test: ['packages/citizen/test/json/typed-update.heavy.test.ts', 'digit for digit'],
   },
   {
+    name: 'swapped-digits',
+    edit: ['packages/citizen/src/json/stored-digits.ts', ' || mayBeAnother(source, target)', ''],
+    test: ['packages/citizen/test/json/typed-update.heavy.test.ts', 'does not get its id'],
+  },
+  {
     name: 'list-skips-invalid',
     edit: ['packages/citizen/src/json/typed-entries.ts', 'if (this.#onInvalid === undefined) throw error', ''],
     test: ['packages/citizen/test/json/json.heavy.test.ts', 'fails a list and a page'],
