@@ -29,8 +29,10 @@ export class OrderlyEnd {
   readonly #begun = new Set<Promise<unknown>>()
   readonly #clock: Clock
   readonly #ending = new AbortController()
-  /** Aborts when the citizen is closed, or its graceful shutdown begins. */
+  /** Aborts when the citizen is closed, or its graceful shutdown begins to refuse calls. */
   readonly signal: AbortSignal = this.#ending.signal
+  /** Whether the graceful shutdown has begun, even if consumers are still finishing their batches. */
+  hasBegun = false
   #isEnding = false
 
   constructor(clock: Clock) {
@@ -53,6 +55,7 @@ export class OrderlyEnd {
    * working, calls `next` immediately.
    */
   async afterBatches(deadlineMs: number, next: (leftMs: number) => Promise<void>): Promise<void> {
+    this.hasBegun = true
     const [clock, consumers] = [this.#clock, [...this.consumers]]
     if (!consumers.some(({ isWorking }) => isWorking)) return await next(deadlineMs)
     const deadlineAt = clock.now() + deadlineMs

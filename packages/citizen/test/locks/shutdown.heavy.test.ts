@@ -21,6 +21,8 @@ const CALLS: Record<string, (citizen: Citizen, work: Work) => Promise<unknown>> 
   'locks.request': (citizen, work) => citizen.locks.request('job', work),
   consume: (citizen, work) => consuming(citizen, work),
   'consume with a short deadline': (citizen, work) => consuming(citizen, work, { deadlineMs: 2_000, onError() {} }),
+  'consume whose handler comes to count as hung': (citizen, work) =>
+    consuming(citizen, work, { deadlineMs: 1_000, onError() {} }),
   'onGap of consume': async (citizen, work) => {
     // This cursor stands for the duty to rebuild.
     await citizen.put('job', cursorOf((await citizen.status()).parliament, null))
