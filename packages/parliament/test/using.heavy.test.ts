@@ -39,9 +39,8 @@ test('the other iterations end', async () => {
   const { ada, soon } = await twoPrograms()
   await soon(Promise.all(['a', 'b'].flatMap((name) => [ada.put(name, '1'), ada.acquire(name)])))
   const { decree } = await soon(ada.put('c', '1'))
-  const all = { prefix: '' }
-  const past = ada.past(all, { before: decree })
-  for (const items of [ada.list({}), ada.json('').list(), ada.listLocks(), ada.history(all), past, ada.backup()]) {
+  const past = ada.past({ prefix: '' }, { before: decree })
+  for (const items of [ada.list({}), ada.json('').list(), ada.listLocks(), past, ada.backup()]) {
     const iterator = items[Symbol.asyncIterator]()
     const leaveBlock = async () => {
       await using _ = items
@@ -50,6 +49,30 @@ test('the other iterations end', async () => {
     await soon(leaveBlock())
     expect(await soon(iterator.next())).toMatchObject({ done: true })
   }
+})
+
+test.each([0, 1])('a loop that outlives its history throws after %i changes, and never looks whole', async (count) => {
+  const { ada, soon } = await twoPrograms()
+  await soon(Promise.all(['a', 'b', 'c'].map((key) => ada.put(key, '1'))))
+  const leaveBlock = async () => {
+    await using history = ada.history({ prefix: '' })
+    if (count > 0) await history[Symbol.asyncIterator]().next()
+    return Array.fromAsync(history)
+  }
+  await expect(soon(leaveBlock())).rejects.toMatchObject({ code: 'ABORTED' })
+})
+
+test('a history ends at once in an outage', async () => {
+  const { ada, soon, cut, island } = await twoPrograms()
+  await soon(ada.put('a', '1'))
+  cut('ada')
+  const begunAt = island.clock.now()
+  const leaveBlock = async () => {
+    await using history = ada.history({ prefix: '' })
+    Array.fromAsync(history).catch(() => {})
+  }
+  await soon(leaveBlock())
+  expect(island.clock.now() - begunAt).toBeLessThan(100)
 })
 
 test('a consumer commits its batch and releases its lock', async () => {

@@ -402,3 +402,14 @@ describe('an island that is told to leave before it has adopted a running priest
     unlock?.()
   })
 })
+
+test('an island stops its priests at the end of its `await using` block', async () => {
+  island = islandOf()
+  void island.raise()
+  await until(() => pids().length === 2)
+  const started = pids()
+  {
+    await using _ = island
+  }
+  expect(started.filter((pid) => isProcessRunning(pid))).toEqual([])
+})

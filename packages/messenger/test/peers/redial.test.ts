@@ -279,4 +279,13 @@ describe('presence', () => {
     network.settle()
     expect(network.clock.pending).toBe(0)
   })
+
+  test('a messenger closes at the end of its `using` block', () => {
+    const { network, alpha, beta } = longConnected()
+    {
+      using _ = alpha.messenger
+    }
+    network.settle()
+    expect(beta.news[0]).toBe('lost alpha')
+  })
 })
