@@ -24,6 +24,7 @@ import {
 import {
   BadFrame,
   CLOSE,
+  checkFields,
   checkOptionsOf,
   commonVersion,
   decodeGodMessage,
@@ -243,6 +244,7 @@ export class God {
    * @throws ParliamentError USAGE, changing nothing, if a secret is weak or god was created without one
    */
   setSecrets(secrets: GodSecrets): void {
+    checkFields('the secrets of god', secrets, { secret: true, acceptSecrets: true })
     replaceSecrets(this.network, secrets)
   }
 

@@ -16,6 +16,7 @@ import { serve } from '../src/serving/serve.ts'
 
 const colour = { colour: 'green' }
 const priest = (more = {}) => new Priest({ name: 'alpha', dir: 'nowhere', ...more })
+const secret = 'a secret that is long enough for god'
 const citizen = { transact() {} }
 
 test.each<[string, () => unknown]>([
@@ -27,6 +28,8 @@ test.each<[string, () => unknown]>([
   ['ready', () => priest().ready(colour)],
   ['leave', () => priest().leave(colour)],
   ['setSecrets', () => priest().setSecrets(colour)],
+  ['setSecrets of God', () => new God({ secret }).setSecrets({ secret, ...colour })],
+  ['setTls', () => priest().setTls(colour)],
   ['TestParliament', () => TestParliament.start(colour)],
   ['AuthenticatedNetwork', () => new AuthenticatedNetwork(new WebSocketNetwork(), colour)],
   ...[God, RealIsland, MemoryHub, Messenger, WebSocketNetwork].map((Class) => [Class.name, () => new Class(colour)]),
@@ -42,6 +45,16 @@ test.each<[string, () => unknown]>([
 
 test('a priest refuses an option http that is not a door', () => {
   expect(() => priest({ http: true })).toThrow('httpDoor')
+})
+
+test('leave refuses an option through its promise', async () => {
+  await expect(priest().leave(colour)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+})
+
+test.each([true, false])('setTls cannot change allowPlain from %s, but may repeat it', (allowPlain) => {
+  const one = priest({ tls: { allowPlain } })
+  expect(() => one.setTls({ allowPlain: !allowPlain })).toThrow('allowPlain')
+  expect(() => one.setTls({ allowPlain })).not.toThrow()
 })
 
 test('a priest leaves if it is given the name of a signal, as by process.on', async () => {

@@ -38,6 +38,7 @@ export type { BookFile } from './messagebook/book-file.ts'
 export type { BookForm } from './messagebook/decree-texts.ts'
 export * from './priest.ts'
 export {
+  checkLeaving,
   HOLD_ADVICE,
   lawObjection,
   OPTIONS as PRIEST_OPTIONS,

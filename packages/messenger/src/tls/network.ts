@@ -1,4 +1,4 @@
-import { checkOptionsOf, definedOf, type OptionNames, ParliamentError } from '@paxon/wire'
+import { badRequest, checkOptionsOf, definedOf, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Clock } from '../clocks.ts'
 import { LogLimit } from '../log-limit.ts'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.ts'
@@ -70,7 +70,9 @@ export class TlsNetwork implements Network {
    * @throws ParliamentError as the constructor does; nothing has changed then
    */
   set(certificates: TlsCertificates): void {
-    const { cert, key, ca } = checked(certificates)
+    const { cert, key, ca, allowPlain } = checked(certificates)
+    if (allowPlain !== undefined && allowPlain !== (this.#options.allowPlain === true))
+      throw badRequest('allowPlain cannot be changed at run time: restart with the new value.')
     if (this.#credentials.identity === null && (cert ?? key) !== undefined)
       throw new ParliamentError('USAGE', 'there is no certificate to exchange: give tls.cert and tls.key at the start')
     const options = { ...this.#options, ...definedOf({ cert, key, ca }) }

@@ -152,7 +152,9 @@ export const god = command({
       })
       const end = () => god.close().then(() => resolve(EXIT.DONE), reject)
       stops.push(onSignals(() => end()))
-      stops.push(secrets?.follow(log, (files) => god.setSecrets(files.secrets)))
+      stops.push(
+        secrets?.follow(log, ({ secrets: { secret, acceptSecrets } }) => god.setSecrets({ secret, acceptSecrets })),
+      )
       stops.push(tlsFiles.follow(log, (certificates) => god.setTls(certificates)))
       const printListening = () => {
         const url = `${requiresTls(values) ? 'wss' : 'ws'}://${hostPortText({ host: listen.host, port: god.port })}`

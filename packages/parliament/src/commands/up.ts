@@ -83,7 +83,7 @@ export const up = command({
     if (values.law !== null) island.note = (step) => noteEnding(values.dir, step)
     let secret = secrets?.value.secrets.secret
     const stopReadingSecrets = secrets?.follow(log, (files) => {
-      island.setSecrets(files.secrets)
+      island.setSecrets({ secret: files.secrets.secret, acceptSecrets: files.secrets.acceptSecrets })
       secret = files.secrets.secret
     })
     const logFiles = () => island.record.priests.map(({ name }) => join(values.dir, name, LOG_FILE))

@@ -5,6 +5,7 @@ import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
 import { isLoopback, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
+  checkLeaving,
   EXIT_USAGE,
   nodeEnvironment,
   PRIEST_OPTIONS,
@@ -157,9 +158,9 @@ export async function serve(options: ServeOptions): Promise<Serving> {
   const close = () => citizen.close()
   done.then(close, close)
   const leave: Serving['leave'] = async (how) => {
-    const leaving = priest.leave(how)
+    checkLeaving(how)
     close()
-    await leaving
+    await priest.leave(how)
   }
   return {
     priest,

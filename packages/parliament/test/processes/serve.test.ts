@@ -349,6 +349,8 @@ test('a parliament of a god and plain priests changes over priest by priest, wit
 test('a member leaves at the end of its `await using` block', async () => {
   const { start } = await machines(1)
   const member = await start('alpha')
+  await expect(member.leave({ everybody: true })).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await member.citizen.status({ signal: AbortSignal.timeout(50) }).catch(({ code }) => expect(code).not.toBe('CLOSED'))
   {
     await using _ = member
   }
