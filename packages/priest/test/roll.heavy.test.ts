@@ -129,7 +129,7 @@ test('the president hands over to the priest that is asked for, and not to one t
 test.each([
   [{ add: ['Delta'] }, /not a valid priest name/],
   [{ add: 'delta' }, /lists/],
-  [{ ad: ['delta'] }, /"add"/],
+  [{ ad: ['delta'] }, /"ad" is not .* add\b/],
   [{}, /needs a name/],
   [{ add: ['alpha'], remove: ['alpha'] }, /both/],
   [{ remove: ['alpha'] }, /would have 0/],
