@@ -34,14 +34,18 @@ function afterPrefix(prefix: string): string {
 const earlier = (a: string, b: string): string => (a < b ? a : b)
 const later = (a: string, b: string): string => (a < b ? b : a)
 
+type Held<T> = KeySpan & { readonly value: T }
+
 /** A map from spans of keys to values. Its spans never overlap, so one search finds those that meet a key or range. */
 export class KeySpans<T> {
-  private readonly byStart = new Tree<string, KeySpan & { readonly value: T }>(compare)
+  private readonly byStart = new Tree<string, Held<T>>(compare)
 
   /** Adds a span. Those that overlap it become part of it, and so get its value. */
   set(span: KeySpan, value: T): void {
+    const last = this.lastMeeting(span)
+    if (last !== undefined && last.value === value && last.start <= span.start && span.end <= last.end) return
     let { start, end } = span
-    for (const other of [...this.overlapping(span)]) {
+    for (const other of this.overlapping(span)) {
       start = earlier(start, other.start)
       end = later(end, other.end)
       this.byStart.delete(other.start)
@@ -51,7 +55,7 @@ export class KeySpans<T> {
 
   /** Removes all of each span that overlaps `span`. */
   delete(span: KeySpan): void {
-    for (const { start } of [...this.overlapping(span)]) this.byStart.delete(start)
+    for (const { start } of this.overlapping(span)) this.byStart.delete(start)
   }
 
   clear(): void {
@@ -63,15 +67,20 @@ export class KeySpans<T> {
   }
 
   meets(span: KeySpan): boolean {
-    return !this.overlapping(span).next().done
+    return this.lastMeeting(span) !== undefined
   }
 
-  /** Yields the spans that overlap `span`, in their order. */
-  *overlapping({ start, end }: KeySpan): Generator<KeySpan & { readonly value: T }, undefined> {
-    if (start >= end) return
-    for (const other of this.byStart.values(this.byStart.getPairOrNextLower(start)?.[0])) {
-      if (other.start >= end) return
-      if (other.end > start) yield other
-    }
+  /** Returns the spans that overlap `span`, in their order. */
+  overlapping(span: KeySpan): Held<T>[] {
+    const found: Held<T>[] = []
+    for (let other = this.lastMeeting(span); other; other = this.lastMeeting({ start: span.start, end: other.start }))
+      found.push(other)
+    return found.reverse()
+  }
+
+  /** The president asks this for every waiting turn after each commit, so it is one search without an iterator. */
+  private lastMeeting({ start, end }: KeySpan): Held<T> | undefined {
+    const last = start < end ? this.byStart.nextLowerPair(end)?.[1] : undefined
+    return last !== undefined && last.end > start ? last : undefined
   }
 }

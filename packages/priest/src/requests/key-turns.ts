@@ -228,11 +228,10 @@ export class KeyTurns {
   }
 
   private turnsHolding(spans: readonly KeySpan[]): Set<Turn> {
-    // Merging keeps the cost linear if many steps of a transaction name the same wide prefix.
-    const merged = new KeySpans<null>()
-    for (const span of spans) merged.set(span, null)
     const turns = new Set<Turn>()
-    for (const span of merged) for (const { value } of this.byKey.overlapping(span)) turns.add(value)
+    // Merging keeps the cost linear if many steps of a transaction name the same wide prefix.
+    for (const span of spans.length > 1 ? merged(spans) : spans)
+      for (const { value } of this.byKey.overlapping(span)) turns.add(value)
     return turns
   }
 
@@ -311,6 +310,12 @@ export class KeyTurns {
     this.hasChanged = true
     this.options.loop.schedule()
   }
+}
+
+function merged(spans: readonly KeySpan[]): Iterable<KeySpan> {
+  const all = new KeySpans<null>()
+  for (const span of spans) all.set(span, null)
+  return all
 }
 
 const idOf = ({ owner }: PendingRequest, id: number): string => `${id} ${owner ?? ''}`
