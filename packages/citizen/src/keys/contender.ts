@@ -190,11 +190,16 @@ export class Contender {
   lost(changed: readonly string[], read: readonly string[]): void {
     this.#hadTurn ||= this.#turn !== null
     const holdsAll = this.#hadTurn || changed.length === 0
-    const [isChanged, isRead] = [new Set(changed), new Set(read)]
-    const others = (holdsAll ? read : this.#keys.filter((key) => isRead.has(key))).filter((key) => !isChanged.has(key))
+    const isRead = new Set(read)
+    // A turn that cannot hold all keys holds the last ones, so those of earlier conflicts must stay near the end.
+    const byUrgency = new Set([
+      ...changed,
+      ...this.#keys.filter((key) => isRead.has(key)).reverse(),
+      ...(holdsAll ? read : []),
+    ])
     this.#requestMs = Math.max(0, this.#parts.clock.now() - this.#sentAt)
     this.#giveTurnBack()
-    this.enqueue([...others, ...changed.toReversed()])
+    this.enqueue([...byUrgency].reverse())
     for (const key of this.#reads.keys()) if (!isRead.has(key)) this.#reads.delete(key)
     this.budget.collided(changed[0], this.#isSlow ? this.#workMs : null)
     this.#retry = this.#retry === null && !this.#hadTurn ? 'at once' : 'in a turn'

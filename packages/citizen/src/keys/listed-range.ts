@@ -26,7 +26,8 @@ export class ListedRange {
   constructor({ prefix, from, to }: KeyBounds) {
     this.#range = { prefix, from, to }
     this.name = nameOfRange(this.#range)
-    this.condition = { prefix, from, to: '', count: 0, newest: 0 }
+    // The part is empty at first. It must still lie within the range, since the caller may have rights only there.
+    this.condition = { prefix, from, to: from ?? '', count: 0, newest: 0 }
   }
 
   has(key: string): boolean {
@@ -99,7 +100,7 @@ async function* storedEntries(
 ): AsyncGenerator<Entry, undefined> {
   let after: string | undefined
   for (let left = most; left > 0;) {
-    const page = await readPage(range, { after, values, limit: Number.isFinite(left) ? left : undefined })
+    const page = await readPage(range, { after, values, limit: Number.isSafeInteger(left) ? left : undefined })
     yield* page.entries
     if (page.next === null) break
     after = page.next

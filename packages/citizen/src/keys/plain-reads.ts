@@ -24,7 +24,7 @@ interface Attempt {
 
 /** Stands for a citizen: all its parts share one `calls`. */
 interface Reader {
-  readonly calls: { eras(): Eras }
+  readonly calls: { eras(): Eras; lastDecree(): number }
 }
 
 /** The answer to a plain get, or one page of a plain list. Values are not kept, since a function may scan the store. */
@@ -48,10 +48,15 @@ type Reads = Readonly<Record<'gets' | 'pages', Map<string, Read[]>>>
 interface Run {
   readonly number: number
   readonly citizen: Reader
+  /** The newest decree that the citizen knew of when the run began. */
+  readonly decree: number
   readonly reads: Reads
   /** What the function has written outside of `tx`. */
   readonly writes: { readonly name: string; readonly kind: 'key' | 'prefix' }[]
 }
+
+/** Whether a read is a later page of a list that began before its run. Another run would get the same old state. */
+const isOfEarlierList = ({ decree, run }: Read): boolean => decree < run.decree
 
 /** Holds the runs that enclose the current code: more than one if calls are nested. */
 const storage = asyncStorage<readonly Run[]>()
@@ -85,12 +90,13 @@ export class PlainReads {
   /** @param name the public call, for errors */
   constructor(citizen: Reader, name: string) {
     this.#name = name
-    this.#run = { number: 0, citizen, reads: { gets: new Map(), pages: new Map() }, writes: [] }
+    this.#run = { number: 0, citizen, decree: 0, reads: { gets: new Map(), pages: new Map() }, writes: [] }
   }
 
   /** Starts a run of the function. `endRun` must follow, also if the function hangs. */
   beginRun<T>(start: () => T): T {
-    this.#run = { ...this.#run, number: this.#run.number + 1, writes: [] }
+    const { number, citizen } = this.#run
+    this.#run = { ...this.#run, number: number + 1, decree: citizen.calls.lastDecree(), writes: [] }
     this.#adopted = new Map()
     running.add(this.#run)
     return within([...enclosingRuns(), this.#run], start)
@@ -101,7 +107,8 @@ export class PlainReads {
   }
 
   /**
-   * Adds to `attempt` the plain reads of the keys that it writes.
+   * Adds to `attempt` the plain reads of the keys that it writes. A program may page through keys with one transaction
+   * for each page, and read them again through `tx`. Such a page does not count, since no run could agree with it.
    * @returns `ending`, or an error if the transaction has no room for the reads
    */
   addTo<Ending extends object>(attempt: Attempt, ending: Ending): Ending | { readonly error: unknown } {
@@ -109,7 +116,9 @@ export class PlainReads {
     const { gets, pages } = this.#run.reads
     const listed = [...pages.values()].flat()
     for (const key of attempt.writes.keys()) {
-      const all = [...(gets.get(key) ?? []), ...listed.filter((page) => page.versionOf(key) !== undefined)]
+      const counts = (page: Read) =>
+        page.versionOf(key) !== undefined && !(isOfEarlierList(page) && attempt.reads.has(key))
+      const all = [...(gets.get(key) ?? []), ...listed.filter(counts)]
       const valid = all.filter(({ run, isOwn }) => isOwn || run === this.#run)
       const newest = valid.reduce((number, { run }) => Math.max(number, run.number), 0)
       if (valid.length > 0)
@@ -162,19 +171,23 @@ export class PlainReads {
   refusal(changed: readonly string[]): ParliamentError | null {
     for (const key of changed) {
       const read = this.#adopted.get(key)?.find(({ isOwn }) => isOwn)
-      if (read === undefined) continue
-      const isCached = read.run !== this.#run
-      const writesAfter = read.run.writes.slice(read.writesBefore)
-      if (!isCached && !writesAfter.some(({ name, kind }) => (kind === 'key' ? key === name : key.startsWith(name))))
-        continue
-      const why = isCached
-        ? 'has not read it again after it had changed, as if it took the value from a cache'
-        : 'has then written it both outside of tx and through tx, so that it conflicts with itself'
+      const why = read === undefined ? null : this.#whyHopeless(key, read)
+      if (why === null) continue
       return badRequest(
         `The function of ${this.#name} has read ${quoted(key)} with the citizen's get, list or page, and ${why}. The transaction was not committed: read and write the key only through tx.`,
       )
     }
     return null
+  }
+
+  #whyHopeless(key: string, read: Read): string | null {
+    if (read.run !== this.#run)
+      return 'has not read it again after it had changed, as if it took the value from a cache'
+    if (isOfEarlierList(read)) return 'has got an outdated state, since that list began before the function did'
+    const writesAfter = read.run.writes.slice(read.writesBefore)
+    return writesAfter.some(({ name, kind }) => (kind === 'key' ? key === name : key.startsWith(name)))
+      ? 'has then written it both outside of tx and through tx, so that it conflicts with itself'
+      : null
   }
 }
 

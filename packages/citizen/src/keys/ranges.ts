@@ -3,8 +3,8 @@ import { quoted } from '@paxon/wire'
 
 // Queues, turns and conflicts take ranges beside keys. There a range has a name that no key can have.
 
-/** Half of a character, which keys must not contain. */
-const RANGE_MARK = '\ud800'
+/** The second half of a surrogate pair, with which no key can begin. */
+const RANGE_MARK = '\udc00'
 
 export const nameOfRange = ({ prefix, from, to }: KeyBounds): string =>
   RANGE_MARK + JSON.stringify({ prefix, from, to })

@@ -189,6 +189,33 @@ test.each<[string, (tx: Tx, keys: string[]) => Promise<{ value: string | null }[
   await done(Promise.all(sales))
 })
 
+test('below level 11, a turn goes on holding the keys that have changed, among more than it can hold', async () => {
+  const island = await RightsIsland.with({}, () => ({ holdLevel: 10 }), 10)
+  const [ada, bob] = [island.as('shared'), island.as('shared')]
+  const keys = times(100, (i) => `stock/${i}`)
+  const asked = jest.spyOn(KeyTurns.prototype, 'holds')
+  let runs = 0
+  const call = ada.atomically(async (tx) => {
+    await Promise.all(keys.map((key) => tx.get(key)))
+    if (runs < 5) await bob.increment(`stock/${runs++}`)
+    tx.put('total', '')
+  })
+  await settled(island, call)
+  const held = asked.mock.lastCall?.[1].keys
+  expect(held).toHaveLength(32)
+  expect(held).toEqual(expect.arrayContaining(keys.slice(0, 5)))
+  island.closeCitizens()
+})
+
+test('a key that begins with U+10000 gets its turn', async () => {
+  const { ada, bob, soon, read } = await twoPrograms()
+  const key = '\u{10000}'
+  const change = jest.fn(async (old) => plusOne(old))
+  for (let i = 1; i <= 2; i++) change.mockImplementationOnce(() => bob.increment(key).then(() => 'lost'))
+  await soon(ada.update(key, change))
+  expect(await read(key)).toBe('3')
+})
+
 test.each(COUNTING.slice(0, 2))('a loop around cas commits beside a queue that never ends: %s', async (_, call) => {
   const { island, ada, bob, done, repeat } = await setUp(2)
   island.delayMs = (from, to) => ([from, to].includes('client-1') ? 4 : 3) + (island.chance() < 0.3 ? 1 : 0)

@@ -92,6 +92,44 @@ test.each<[string, number, Parameters<typeof runsBesideRival>[0]]>([
   expect(await runsBesideRival(work)).toBe(runs)
 })
 
+describe('a later page of a list that began before the call, and shows an outdated key,', () => {
+  async function pay(balanceOf: (tx: Tx, entry: { key: string; value: string }) => Promise<string | null>) {
+    const { ada, bob, soon, read } = await twoPrograms()
+    await soon(withKeys(bob, 'a', 'k'))
+    const { next } = await soon(ada.page({}, { limit: 1 }))
+    await soon(bob.increment('k', { by: 50 }))
+    const work = jest.fn(async (tx: Tx) => {
+      const { entries } = await ada.page({}, { after: next ?? undefined })
+      for (const entry of entries) tx.put(entry.key, `${Number(await balanceOf(tx, entry)) + 1}`)
+    })
+    const error = await soon(ada.atomically(work)).catch((thrown) => thrown)
+    expect(work.mock.calls.length).toBeLessThanOrEqual(2)
+    return { error, value: await read('k') }
+  }
+
+  test('does not keep a function from committing what it has read through tx', async () => {
+    expect(await pay(async (tx, { key }) => (await tx.get(key)).value)).toEqual({ error: undefined, value: '52' })
+  })
+
+  test('ends the call if the function has read the key only there', async () => {
+    expect(await pay(async (_, { value }) => value)).toMatchObject({ error: REFUSED, value: '51' })
+  })
+})
+
+test('a list that the function begins is checked although tx has read its key later', async () => {
+  const { ada, bob, soon, pause, read } = await twoPrograms()
+  await soon(withKeys(ada, 'k'))
+  void pause(50).then(() => bob.increment('k', { by: 50 }))
+  const work = async (tx: Tx) => {
+    const [entry] = await Array.fromAsync(ada.list({}))
+    await pause(100)
+    await tx.get('k')
+    tx.put('k', `${Number(entry?.value) + 1}`)
+  }
+  await soon(ada.atomically(work))
+  expect(await read('k')).toBe('52')
+})
+
 test('a deposit does not vanish under a function that pays into each listed account', async () => {
   const { ada, bob, soon, pause, read } = await twoPrograms()
   await soon(ada.put('accounts/eve', '100'))

@@ -222,6 +222,29 @@ test('a list that is forbidden fails the call, even if the function catches that
   island.closeCitizens()
 })
 
+test("an unanswered list of an allowed range does not hide the function's own error", async () => {
+  const island = await RightsIsland.with({ shop: { write: ['shop/'] } })
+  const shop = island.as('shop')
+  const call = shop.atomically(async (tx) => {
+    // These two reads were not current at one decree, so the parliament must confirm them.
+    await tx.get('shop/a')
+    await shop.put('shop/b', '')
+    await tx.get('shop/b')
+    await Promise.all([listed(tx, { from: 'shop/1', to: 'shop/9' }), Promise.reject(new Error('sold out'))])
+  })
+  await expect(settled(island, call)).rejects.toThrow('sold out')
+  island.closeCitizens()
+})
+
+test('takes the highest limit beside a write of its transaction', async () => {
+  const { ada, soon } = await setUp()
+  const call = ada.atomically((tx) => {
+    tx.put('seats/a', '2')
+    return listed(tx, SEATS, { limit: Number.MAX_SAFE_INTEGER })
+  })
+  expect(textOf(await soon(call))).toBe('a=2 b=1 d=1 f=1')
+})
+
 test.each(['reads', 'writes'])('at feature level 10, a function that %s is told what it needs', async (does) => {
   const island = await RightsIsland.with({}, () => ({ holdLevel: 10 }), 10)
   const ada = island.as('shared')
