@@ -58,6 +58,9 @@ interface Run {
 /** Whether a read is a later page of a list that began before its run. Another run would get the same old state. */
 const isOfEarlierList = ({ decree, run }: Read): boolean => decree < run.decree
 
+const isWrittenBy = (writes: Run['writes'], key: string): boolean =>
+  writes.some(({ name, kind }) => (kind === 'key' ? key === name : key.startsWith(name)))
+
 /** Holds the runs that enclose the current code: more than one if calls are nested. */
 const storage = asyncStorage<readonly Run[]>()
 /** Replaces `storage` in browsers, where a function can be tracked only up to its first `await`. */
@@ -165,6 +168,14 @@ export class PlainReads {
   }
 
   /**
+   * Leaves out the keys that the last run has written, or tried to write, outside of `tx`. If a queue or turn held them
+   * for the next run, its own write would wait for that.
+   */
+  withoutWritten(keys: readonly string[]): string[] {
+    return keys.filter((key) => !isWrittenBy(this.#run.writes, key))
+  }
+
+  /**
    * Returns the error that ends the call if another run cannot resolve the last attempt's conflict; otherwise null.
    * @param changed the keys that have changed since that attempt read them
    */
@@ -184,8 +195,7 @@ export class PlainReads {
     if (read.run !== this.#run)
       return 'has not read it again after it had changed, as if it took the value from a cache'
     if (isOfEarlierList(read)) return 'has got an outdated state, since that list began before the function did'
-    const writesAfter = read.run.writes.slice(read.writesBefore)
-    return writesAfter.some(({ name, kind }) => (kind === 'key' ? key === name : key.startsWith(name)))
+    return isWrittenBy(read.run.writes.slice(read.writesBefore), key)
       ? 'has then written it both outside of tx and through tx, so that it conflicts with itself'
       : null
   }

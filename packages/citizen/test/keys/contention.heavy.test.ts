@@ -207,6 +207,33 @@ test('below level 11, a turn goes on holding the keys that have changed, among m
   island.closeCitizens()
 })
 
+test.each(['atomically', 'consume'])(
+  'a turn of %s does not hold a key that its function creates if missing',
+  async (call) => {
+    const { ada, bob, soon } = await twoPrograms()
+    const keys = times(5, (i) => `stock/${i}`)
+    const asked = jest.spyOn(KeyTurns.prototype, 'holds')
+    const last = Promise.withResolvers<void>()
+    let runs = 0
+    const work = async (tx: Tx) => {
+      await ada.cas('settings', { ifAbsent: true, to: 'default' })
+      await Promise.all(['settings', 'other', ...keys].map((key) => tx.get(key)))
+      if (runs < keys.length) await bob.increment(`stock/${runs++}`)
+      else last.resolve()
+      tx.put('total', '')
+    }
+    if (call === 'atomically') await soon(ada.atomically(work))
+    else {
+      const consuming = ada.consume('c', { prefix: 'orders/' }, (_, tx) => work(tx), { onError() {} })
+      await soon(Promise.resolve(consuming.ready).then(() => bob.put('orders/1', '')))
+    }
+    await soon(last.promise)
+    const held = asked.mock.calls.flatMap(([, turn]) => turn.keys)
+    expect(held).toContain('other')
+    expect(held).not.toContain('settings')
+  },
+)
+
 test('a key that begins with U+10000 gets its turn', async () => {
   const { ada, bob, soon, read } = await twoPrograms()
   const key = '\u{10000}'
