@@ -155,6 +155,11 @@ export const ANSWERS = [
     test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'list that lacks the key'],
   },
   {
+    name: 'every-page-yields',
+    edit: ['packages/citizen/src/keys/plain-reads.ts', 'isOfEarlierList(page) && ', ''],
+    test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'although tx has read its key later'],
+  },
+  {
     name: 'reads-end-with-a-part',
     edit: ['packages/citizen/src/lasting/consumer.ts', ' && isPast(progress, job.begun.end)', ''],
     test: ['packages/citizen/test/keys/plain-reads.heavy.test.ts', 'a cached get is checked in the second part'],
