@@ -64,6 +64,19 @@ test('a put of atomically keeps the lease that its key has by then, if it is tol
   expect(leases).toEqual([old.id, given.id, undefined])
 })
 
+test('an update keeps the lease that the atomically ahead of it has kept', async () => {
+  const { ada, bob, soon, pause } = await twoPrograms()
+  const lease = await soon(bob.lease())
+  await soon(bob.put('node', 'a', { lease }))
+  const calls = [
+    ada.update('node', (old) => pause(100).then(() => `${old}b`)),
+    ada.atomically(async (tx) => tx.put('node', `${(await tx.get('node')).value}c`, { keepLease: true })),
+    pause(50).then(() => ada.update('node', (old) => `${old}d`)),
+  ]
+  await soon(Promise.all(calls))
+  expect(await soon(ada.get('node'))).toMatchObject({ value: 'abcd', lease: lease.id })
+})
+
 describe('after a conflict with a write that gives the key a lease,', () => {
   async function updateBesideLease(to: string, options: UpdateOptions) {
     const { ada, bob, soon, read } = await twoPrograms()

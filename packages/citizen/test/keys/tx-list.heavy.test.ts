@@ -70,6 +70,15 @@ test('shows the earlier writes of its transaction, in the order of UTF-8, and co
   expect(textOf(await soon(Array.fromAsync(ada.list(SEATS))))).toBe(textOf(all))
 })
 
+test('a key that the transaction has deleted does not count towards the limit', async () => {
+  const { ada, soon } = await setUp()
+  const call = ada.atomically((tx) => {
+    tx.delete('seats/b')
+    return listed(tx, SEATS, { limit: 2 })
+  })
+  expect(textOf(await soon(call))).toBe('d=1 f=1')
+})
+
 test('a loop that writes into its range ends, and a limit may end at a key of the maximum length', async () => {
   const { ada, bob, soon, read } = await setUp()
   const longest = 'long/'.padEnd(KEY_BYTES_MAX, 'g')

@@ -226,7 +226,7 @@ test('turns whose keys and ranges overlap follow each other', async () => {
 
 test('a turn holds only ranges that its caller may write', async () => {
   const ranges = [{}, { prefix: 'k' }, { from: 'own/m' }, { prefix: 'own/a' }, { from: 'own/y', to: 'own0' }]
-  ;(await caller('reader')).ask([], { ranges })
+  ;(await caller('reader')).ask([], { ranges: [...ranges, { from: 'k', to: 'k0' }] })
   expect(await parkedOf(['k', 'own/a1', 'own/m', 'own/z', 'z'])).toEqual(['own/a1', 'own/z'])
 })
 
