@@ -88,6 +88,11 @@ describe('without a majority, leaders does not say that nobody leads', () => {
     expect((await settled(island, first)).value).toEqual(leader)
   })
 
+  test('and keeps only one watch open meanwhile', async () => {
+    const { behind } = await waiting('l')
+    expect(await behind.priest.metrics()).toMatch(/^paxon_watches [01]$/m)
+  })
+
   test.each(['return', 'close'])('and %s ends the wait', async (how) => {
     const { island, citizen, leaders, first } = await waiting('l')
     void (how === 'close' ? citizen.close() : leaders.return())

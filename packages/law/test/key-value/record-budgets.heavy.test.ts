@@ -1,5 +1,7 @@
 import {
   attachedCas,
+  casBody,
+  KEPT_RESULT_CHARS_MAX,
   KeyValueLaw,
   LEASE_RECORDS_BYTES_MAX,
   leaseBody,
@@ -100,6 +102,41 @@ test('records of level 10 are replayed after the rise, and then cost their packe
   expect(requests.map((request) => apply(request).answer)).toEqual(answers)
   for (const each of [law, restored()])
     expect(each.recordBudgets).toEqual([{ of: 'writes', usedBytes: 91, limitBytes: RECORDS_BYTES_MAX, usedPercent: 0 }])
+})
+
+test.each([
+  [0, 1],
+  [2, 0],
+])('at level 10, the largest record must still fit: %i bytes beyond that leave room for %i', (beyond, count) => {
+  const { law, apply, tagged, fill } = setUp(10)
+  const wanted = RECORDS_BYTES_MAX - (250 + 2 * KEPT_RESULT_CHARS_MAX) + beyond
+  // The record of a failed cas has the stored value, which so sets its cost.
+  for (let left = wanted; left > 0; left = wanted - law.recordUse.bytes) {
+    const cost = left > 16_000 ? 8_000 : left > 8_000 ? 4_000 : left
+    const { version } = apply(PUT)
+    const around = JSON.stringify({ ok: false, value: '', version: version + 1 }).length
+    apply(putBody('k', 'v'.repeat((cost - 250) / 2 - around)))
+    expect(apply(tagged(casBody('k', { ifAbsent: true, to: '' }))).ok).toBe(false)
+  }
+  expect([law.recordUse.bytes, fill()]).toEqual([wanted, count])
+})
+
+test('the removal of an account frees its room in both budgets, as a snapshot would', () => {
+  const { law, apply, tagged, restored } = setUp()
+  for (const owner of ['a', 'b']) for (const body of [PUT, leaseBody(1_000)]) apply(tagged(body), owner)
+  law.disown('a')
+  expect(law.recordBudgets.map(({ usedBytes }) => usedBytes)).toEqual([40, 51])
+  expect(restored().recordBudgets).toEqual(law.recordBudgets)
+})
+
+test('a repeated cas has its value attached only from level 11 on', () => {
+  const isJson = (level: number) => {
+    const { bytes, tagged } = setUp(level)
+    const request = tagged(attachedCas('k', { ifAbsent: true, to: 'v'.repeat(2_000) }))
+    bytes(request)
+    return Buffer.from(bytes(request)).toString().endsWith('}')
+  }
+  expect([isJson(10), isJson(11)]).toEqual([true, false])
 })
 
 test('a budget has 1 MiB to 2 GiB', () => {
