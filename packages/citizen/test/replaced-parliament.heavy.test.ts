@@ -111,6 +111,22 @@ describe('after a restore', () => {
     expect(await isHeld('job')).toBe(false)
   })
 
+  test('a client that is disposed of frees a lost lock when its function has ended', async () => {
+    const { world, old, next, ada, replace, isHeld } = setUp()
+    const { reached, open, wait } = gate()
+    ada.lock('job', wait, { ttlMs }).catch(() => {})
+    await world.until(reached)
+    next.restore(old)
+    await replace()
+    const disposed = ada[Symbol.asyncDispose]()
+    await world.pass(1_000)
+    expect(await isHeld('job')).toBe(true)
+    open()
+    await world.until(disposed)
+    await world.pass(100)
+    expect(await isHeld('job')).toBe(false)
+  })
+
   test('atomically does not combine the reads of two parliaments', async () => {
     const { world, old, next, ada, replace } = setUp()
     await world.until(ada.putAll(Object.entries({ a: '50', b: '50' })))
