@@ -65,8 +65,20 @@ export class KeyReused extends HttpError {
 
 /** The HTTP endpoint itself is at capacity. The priest counts this among its overload rejections. */
 export class DoorFull extends ParliamentError {
-  constructor(message: string, facts?: Pick<ParliamentError, 'reason' | 'retryAfterMs'>) {
-    super('OVERLOADED', message, 'none', facts)
+  constructor(message: string, retryAfterMs?: number) {
+    super('OVERLOADED', message, 'none', { retryAfterMs })
+  }
+}
+
+/** The caller has no room for another record. Its `reason` is no `ErrorReason`, since the library never meets it. */
+export class RecordsFull extends DoorFull {
+  static readonly REASON = 'records-full'
+
+  constructor(retryAfterMs = 0) {
+    super(
+      'There is no room for the record of another Idempotency-Key: try again when older ones have expired.',
+      retryAfterMs,
+    )
   }
 }
 
@@ -79,9 +91,9 @@ export const HUNG_UP = new Withdrawal('ABORTED', 'The caller has hung up.', 'non
  */
 export function headersOf(error: ParliamentError, aheadMs: () => number): readonly string[] {
   if (error instanceof HttpError) return error.headers
-  const { reason, retryAfterMs = 0 } = error
-  if ((reason !== 'account-limit' && reason !== 'records-full') || statusOf(error) !== 503) return []
-  const ms = Math.max(retryAfterMs, reason === 'account-limit' ? aheadMs() : 0)
+  const isLimited = error.reason === 'account-limit' && statusOf(error) === 503
+  if (!isLimited && !(error instanceof RecordsFull)) return []
+  const ms = Math.max(error.retryAfterMs ?? 0, isLimited ? aheadMs() : 0)
   return ['retry-after', String(Math.max(1, Math.ceil(ms / 1_000)))]
 }
 
@@ -96,7 +108,8 @@ export function statusOf(error: ParliamentError): ErrorStatus {
 
 /** Formats an error as the CLI does with `--json`. */
 export function errorJson(error: ParliamentError) {
-  const { code, message, outcome, reason } = error
+  const { code, message, outcome } = error
+  const reason = error instanceof RecordsFull ? RecordsFull.REASON : error.reason
   return {
     error: { code: error instanceof KeyReused ? KEY_REUSED : code, message, outcome, ...(reason && { reason }) },
   }

@@ -13,7 +13,7 @@ import {
 } from '@paxon/law'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, quoted } from '@paxon/wire'
-import { DoorFull, HttpError, KeyReused } from './error-statuses.ts'
+import { HttpError, KeyReused, RecordsFull } from './error-statuses.ts'
 import { IDEMPOTENCY_KEY_CHARS_MAX } from './limits.ts'
 
 // The header `Idempotency-Key`, after the IETF draft of that name.
@@ -87,11 +87,7 @@ export class KeyedRequest implements Once {
     this.isLatest = refusal?.refused !== REPEATED || refusal.askedIn <= this.arrivedAfter
     if (refusal === null) return null
     if (refusal.refused === ID_REUSED) throw new KeyReused()
-    if (refusal.refused !== REPEATED)
-      throw new DoorFull(
-        'There is no room for the record of another Idempotency-Key: try again when older ones have expired.',
-        { reason: 'records-full', retryAfterMs: refusal.retryMs ?? 0 },
-      )
+    if (refusal.refused !== REPEATED) throw new RecordsFull(refusal.retryMs)
     if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer)
     return refusal
   }

@@ -3,8 +3,8 @@ import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { FileLedger } from '../../../testing/internals.ts'
 import { Island } from '../../../testing/priest/island.ts'
 import { RollIsland } from '../../../testing/priest/roll-island.ts'
-import { Member } from '../src/member.ts'
 import { PeerProgress } from '../src/data-folder/peer-progress.ts'
+import { Member } from '../src/member.ts'
 
 /**
  * One follower's folder is copied, and one more write passes. The other follower is killed, and misses the next write.

@@ -88,7 +88,6 @@ export const ERROR_REASONS = [
   'late-use',
   'function-threw',
   'too-many-steps',
-  'records-full',
   'secret-unknown',
 ] as const
 

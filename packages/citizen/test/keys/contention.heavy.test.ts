@@ -4,8 +4,8 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { KeyTurns } from '../../../../testing/internals.ts'
 import { Island } from '../../../../testing/priest/island.ts'
-import { KeyTurns } from '../../../priest/src/requests/key-turns.ts'
 
 /** Calls that compete for a key each get their turn. */
 

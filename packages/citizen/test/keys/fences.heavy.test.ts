@@ -35,13 +35,16 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   const lock = await soon(bob.acquire('l'))
   await soon(bob.put('k/a', '1'))
   const { name, token } = lost
-  for (const options of [
-    { lock: lost },
-    { name, token },
-    { tokens: { l: token } },
-  ])
+  for (const options of [{ lock: lost }, { name, token }, { tokens: { l: token } }])
     await expect(soon(write(ada, options as never))).rejects.toMatchObject(LOST)
-  for (const wrong of [{ lock: null }, { lock: 'l' }, { lock: { tokens: {} } }, { locks: lost }, { token }, { ...lock, lock: lost }])
+  for (const wrong of [
+    { lock: null },
+    { lock: 'l' },
+    { lock: { tokens: {} } },
+    { locks: lost },
+    { token },
+    { ...lock, lock: lost },
+  ])
     await expect(soon(write(ada, wrong as never))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(await read('k/a')).toBe('1')
   await soon(write(bob, { lock }))

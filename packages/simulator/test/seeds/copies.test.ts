@@ -1,6 +1,6 @@
+import { PeerProgress } from '../../../priest/src/data-folder/peer-progress.ts'
 import { PeerAddressBook } from '../../../priest/src/god/address-book.ts'
 import { KnownBatches } from '../../../priest/src/peer-hello.ts'
-import { PeerProgress } from '../../../priest/src/data-folder/peer-progress.ts'
 import { drawPlan, simulateCopies } from '../../src/index.ts'
 
 afterEach(() => jest.restoreAllMocks())
