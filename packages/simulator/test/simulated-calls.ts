@@ -9,7 +9,7 @@ export const SIMULATED = words(`
   citizen.expire citizen.atomically citizen.json citizen.transact citizen.lease citizen.lock citizen.lead
   citizen.register citizen.consume citizen.runOnce citizen.acquire citizen.freeLock citizen.limitMemory
   citizen.limitPrefix citizen.law citizen.propose citizen.changeRoll citizen.cancelRollChange citizen.preside
-  citizen.backup citizen.pauseLaw citizen.resumeLaw citizen.close citizen[Symbol.asyncDispose]
+  citizen.limitRecords citizen.backup citizen.pauseLaw citizen.resumeLaw citizen.close citizen[Symbol.asyncDispose]
   jsonKeys.put jsonKeys.putAll jsonKeys.delete jsonKeys.deletePrefix jsonKeys.cas jsonKeys.update jsonKeys.expire
   jsonKeys.register jsonKeys.atomically jsonKeys.in
   accounts.add accounts.set accounts.rotate accounts.finishRotation accounts.remove

@@ -20,7 +20,7 @@ import { type Day, sharedDay } from './shared-day.ts'
  * examples/work and the consumers have days of their own, in citizen/test/examples.
  */
 
-const story = sharedDay('PAXON_RETRYING', 'PAXON_INVALID_VALUE')
+const story = sharedDay('PAXON_RETRYING')
 const times = <T>(length: number, call: (at: number) => T) => Array.from({ length }, (_, at) => call(at))
 /** The moments of the day do not wait for pauses that have grown. Those are tested in citizen/test/examples. */
 const hurried =

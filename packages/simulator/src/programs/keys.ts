@@ -1,5 +1,6 @@
 import type { Citizen, Lease, TransactRequest, TransactStep, Tx, WriteOptions } from '@paxon/citizen'
 import type { TransactOperation } from '@paxon/law'
+import { PACKED_RECORDS_LEVEL } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { difference, type Evaluated, type StoreModel, shown, type Transaction } from '../checkers/store-model.ts'
 import type { Chance } from '../world/chance.ts'
@@ -326,17 +327,19 @@ function isOfExpire(decree: number, { operations, keys }: StoreModel): boolean {
   return keys.changedBy(decree).get(condition.key)?.value === keys.after(decree - 1, condition.key)?.value
 }
 
-/** Limits the memory of these keys, so that some of their writes are refused halfway, or that of the whole store. */
+/** Limits the memory of these keys, so that some of their writes are refused halfway, or of the store or its records. */
 function limit(program: Program, chance: Chance): Promise<unknown> {
   const { citizen, scene } = program
   const bytes = chance.happens(0.3) ? null : chance.integer(300, 1_500)
-  const asked = chance.happens(0.7) ? { op: 'limitPrefix', prefix: KEYS, bytes } : { op: 'limit', bytes: 2 ** 28 }
+  const op = (bytes ?? 0) % 2 === 1 && scene.level >= PACKED_RECORDS_LEVEL ? 'limitRecords' : 'limit'
+  const asked = chance.happens(0.7) ? { op: 'limitPrefix', prefix: KEYS, bytes } : { op, bytes: 2 ** 28 }
   if (scene.world.plan.usesRights && scene.world.plan.secret !== null) return Promise.resolve()
   return program.call<{ readonly decree: number; readonly limit: number | null }>(asked.op, (call) => {
     program.check(call, (_, { operations }) => {
       const { result } = call
       return result ? difference([operations.get(result.decree), result.limit], [asked, asked.bytes]) : null
     })
-    return asked.prefix === undefined ? citizen.limitMemory(asked.bytes) : citizen.limitPrefix(KEYS, bytes)
+    if (asked.prefix !== undefined) return citizen.limitPrefix(KEYS, bytes)
+    return op === 'limit' ? citizen.limitMemory(asked.bytes) : citizen.limitRecords(asked.bytes)
   })
 }
