@@ -132,7 +132,7 @@ test('no module is loaded that a read with --at does not need', async () => {
   const { stdout, stderr } = await terminal.run(['get', 'small', ...at], { env })
   expect(stdout).toBe('3')
   // A bundle names its sources in comments.
-  const sourcesOf = (url: string) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=^\/\/ )\S+\.js$/gm) ?? []
+  const sourcesOf = (url: string) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=^\/\/ )\S+\.[jt]s$/gm) ?? []
   const loaded = stderr
     .match(/^file:.*/gm)
     ?.flatMap((url) => [url, ...sourcesOf(url)])
