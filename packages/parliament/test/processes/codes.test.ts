@@ -180,7 +180,7 @@ test('close codes 4001 and 4003 come with what is wrong: a field, a law, a name;
       alpha: null,
     }
     const life = { start: 1, life: '2'.repeat(16), batch: 0, remembers: [], addresses: {} }
-    return closed(url, 'peer', encodeHello({ type: 'hello', versions: [9, 9], ...of, ...life, ...change }))
+    return closed(url, 'peer', encodeHello({ type: 'hello', versions: [10, 10], ...of, ...life, ...change }))
   }
   expect(await peer({ law: { name: 'meek', version: 2 } })).toEqual({
     code: CLOSE.WRONG_PARLIAMENT,
