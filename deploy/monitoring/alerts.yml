@@ -60,6 +60,14 @@ groups:
         annotations:
           summary: "The priest at {{ $labels.instance }} stood still for {{ $value | humanizeDuration }} in 5 minutes."
           runbook: docs/operations/RUNBOOK.md#frequent-elections-or-stalls
+      - alert: PaxonWritesSlow
+        # `for` is longer than the window, so the slow writes of one election do not fire it.
+        expr: histogram_quantile(0.99, sum by (job, namespace, le) (rate(paxon_write_seconds_bucket[3m]))) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in a hundred writes of {{ $labels.job }} takes {{ $value | humanizeDuration }} or more."
+          runbook: docs/operations/RUNBOOK.md#slow-writes
       - alert: PaxonDiskSlow
         expr: histogram_quantile(0.99, rate(paxon_sync_seconds_bucket[5m])) > 0.1
         for: 2m
@@ -143,6 +151,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} keeps refusing requests with {{ $labels.code }}."
           runbook: docs/operations/RUNBOOK.md#too-much-load
+      - alert: PaxonBackupOld
+        # A parliament that has never been backed up does not have this metric.
+        expr: min by (job, namespace) (paxon_backup_age_seconds) > 26 * 3600
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+          runbook: docs/operations/RUNBOOK.md#an-old-backup
       - alert: PaxonCertificateEnds
         expr: paxon_certificate_end_seconds - time() < 14 * 86400
         labels: { severity: warning }

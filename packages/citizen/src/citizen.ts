@@ -854,6 +854,11 @@ export class Citizen implements Record<StepName, unknown> {
     return this.#parts.end.admit(() => this.#calls.setLawMode('running', options))
   }
 
+  /** @internal Tells the priests that a backup is on disk, for their metrics. It needs feature level 11. */
+  static reportBackup(citizen: Citizen, options?: CallOptions): Promise<unknown> {
+    return citizen.#calls.reportBackup(options)
+  }
+
   /**
    * Like `pauseLaw`, but the pause ends by itself when the priests restart, or after a timeout. Used by `parliament
    * up`.

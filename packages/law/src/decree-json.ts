@@ -53,6 +53,7 @@ export type BodyJson =
     }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
+  | { readonly op: 'backup'; readonly date: number }
   | { readonly op: 'farewell' }
   | { readonly op: 'void'; readonly seqs: readonly number[] }
   | { readonly op: 'forget'; readonly upTo: number }
@@ -152,6 +153,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return { op: 'raise', level: envelope.level }
     case 'save':
       return { op: 'save' }
+    case 'backup':
+      return { op: 'backup', date: envelope.date }
     case 'forget':
       return { op: 'forget', upTo: envelope.upTo }
     case 'presides':
@@ -223,6 +226,7 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
   },
   raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
   save: { shown: {}, text: () => 'save a snapshot' },
+  backup: { shown: {}, text: () => 'a backup was stored' },
   farewell: { shown: {}, text: () => 'farewell' },
   void: { shown: {}, text: ({ seqs }) => `void the writes ${JSON.stringify(seqs)} of a session` },
   forget: { shown: { upTo: 'number' }, text: ({ upTo }) => `forget the answers up to decree ${upTo}` },

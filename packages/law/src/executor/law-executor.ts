@@ -2,6 +2,7 @@ import { FunctionsLaw } from '../defined/define-law.ts'
 import { ByteReader, ByteWriter, joined } from '../encoding.ts'
 import {
   ACCOUNTS_LEVEL,
+  BACKUP_DATE_LEVEL,
   DATES_LEVEL,
   DISOWNING_LEVEL,
   EXPIRY_LEVEL,
@@ -121,6 +122,8 @@ export type DecreeOutcome =
   | { readonly kind: 'swept'; readonly keys: number }
   /** Old answers were dropped from the sessions. */
   | { readonly kind: 'forgotten' }
+  /** The date of a backup was recorded. */
+  | { readonly kind: 'backup' }
   /** The decree is not a valid envelope at this feature level. Nothing has changed. */
   | { readonly kind: 'unreadable' }
 
@@ -217,6 +220,7 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   account: 21,
   stale: 22,
   early: 23,
+  backup: 24,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -330,6 +334,11 @@ export class LawExecutor {
   /** @internal The accounts. Returns the same object until a decree changes them. */
   get accounts(): Accounts {
     return this.rollHistory.accounts
+  }
+
+  /** @internal When the last backup was reported, as Unix time in ms; 0 if none was. */
+  get backedUpAt(): number {
+    return this.rollHistory.backedUpAt
   }
 
   /** @internal Writes {@link decreesDigest} and {@link digest} as four words, which is cheap enough for each decree. */
@@ -582,6 +591,10 @@ export class LawExecutor {
         if (this.featureLevel < FORGETTING_LEVEL) return UNREADABLE
         this.sessions.forget(envelope.upTo)
         return { kind: 'forgotten' }
+      case 'backup':
+        if (this.featureLevel < BACKUP_DATE_LEVEL) return UNREADABLE
+        this.rollHistory.backedUpAt = envelope.date
+        return { kind: 'backup' }
       case 'want':
       case 'enrol':
       case 'settle':

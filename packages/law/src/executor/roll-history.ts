@@ -71,6 +71,8 @@ export class RollHistory {
   terms = NO_TERMS
   /** The accounts are saved with the rolls too, since they exist whichever law the parliament runs. */
   accounts = Accounts.NONE
+  /** The date of the last `backup` decree, or 0. A restored parliament has not been backed up yet. */
+  backedUpAt = 0
 
   constructor({ seats, alpha }: FirstRoll) {
     this.alpha = alpha
@@ -228,6 +230,7 @@ export class RollHistory {
       this.hasSwept,
       termsJson(this.terms),
       this.accounts.lastVersion === 0 ? null : this.accounts,
+      this.backedUpAt,
     ]
     while (later.length > 0 && !later.at(-1)) later.pop()
     const bytes = encodeUtf8(JSON.stringify([rolls, [...this.births], ...later]))
@@ -238,7 +241,7 @@ export class RollHistory {
   /** Reads what {@link write} wrote. @throws RangeError if the bytes are malformed */
   static read(from: ByteReader, alpha: number): RollHistory {
     const history = new RollHistory({ seats: [], alpha })
-    const [rolls, births, ballot = null, members = null, hasSwept, terms = null, accounts] = listOf(
+    const [rolls, births, ballot = null, members = null, hasSwept, terms = null, accounts = null, backedUpAt] = listOf(
       parse(decodeUtf8(from.bytes(from.integer()))),
     )
     history.rolls = listOf(rolls).map((roll) => {
@@ -249,7 +252,8 @@ export class RollHistory {
     history.members = members === null ? unchanged(history.latest) : membershipOf(members)
     history.hasSwept = hasSwept === true
     if (terms !== null) history.terms = termsFrom(listOf(terms))
-    if (accounts !== undefined) history.accounts = Accounts.fromJson(accounts)
+    if (accounts !== null) history.accounts = Accounts.fromJson(accounts)
+    if (backedUpAt !== undefined) history.backedUpAt = wholeOf(backedUpAt)
     if (ballot !== null) {
       const [round, name, incarnation] = listOf(ballot)
       history.ballot = [wholeOf(round), textOf(name), wholeOf(incarnation)]

@@ -49,6 +49,8 @@ export interface MessengerOptions {
   /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
   readonly onFault: (fault: Fault) => void
+  /** Called with the time that a ping to the peer took. */
+  readonly onRoundTrip?: (name: Name, ms: number) => void
   readonly limits?: Partial<MessengerLimits>
 }
 
@@ -64,6 +66,7 @@ const OPTIONS: OptionNames<MessengerOptions> = {
   onRejected: true,
   onFrame: true,
   onFault: true,
+  onRoundTrip: true,
   limits: true,
 }
 
@@ -283,6 +286,7 @@ export class Messenger {
       onMet: (theirs) => onMet(theirs, 'out'),
       onLost: (refused) => onLost(peer, refused),
       onRejected: (reason) => this.options.onRejected?.(peer, reason),
+      onRoundTrip: (ms) => this.options.onRoundTrip?.(peer, ms),
       onFault,
     })
   }

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Citizen } from '@paxon/citizen'
+import { Citizen } from '@paxon/citizen'
 import { transactBody, withTag } from '@paxon/law'
 import { DISK_WARN_BYTES } from '@paxon/wire'
 import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
@@ -90,8 +90,29 @@ async function addTeams({ island, citizen }: Scene): Promise<void> {
 const flood = ({ island }: Scene) =>
   settled(island, Promise.allSettled([1, 2, 3, 4].map((i) => shop.put(`shop/${i}`, '1', { deadlineMs: 300 }))))
 
+const backedUpHoursAgo =
+  (hours: number) =>
+  async ({ island, citizen }: Scene) => {
+    for (const host of hostsOf(island)) host.date = () => 1e12
+    await settled(island, Citizen.reportBackup(citizen))
+    for (const host of hostsOf(island)) host.date = () => 1e12 + hours * 3_600_000
+  }
+
+/** Makes one write while each message between priests takes 150 ms. Through a follower, that takes four of them. */
+async function writeFromAfar({ island }: Scene): Promise<void> {
+  const citizen = citizenOf(island, [island.follower.name])
+  island.delayMs = (from, to) => (NAMES.includes(from) && NAMES.includes(to) ? 150 : 0)
+  await settled(island, citizen.put('key', 'value'))
+  island.delayMs = () => 0
+  citizen.close()
+}
+
 const CAUSES: readonly Cause[] = [
   { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
+  { what: 'the last backup is 25 hours old', fires: [], once: backedUpHoursAgo(25) },
+  { what: 'the last backup is 27 hours old', fires: ['PaxonBackupOld'], once: backedUpHoursAgo(27) },
+  { what: 'writes take 600 ms', fires: ['PaxonWritesSlow'], again: writeFromAfar, scrapes: 24 },
+  { what: 'one write takes 600 ms', fires: [], once: writeFromAfar, staysFor: 24 },
   { what: 'certificates end in 13 days', fires: ['PaxonCertificateEnds'], options: certifiedFor(13) },
   {
     what: 'the limit of the store is as large as the heap',

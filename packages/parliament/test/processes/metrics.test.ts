@@ -4,6 +4,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { samplesOf } from '../../../../testing/scrape.ts'
@@ -84,6 +85,9 @@ withPrometheus('the metrics', () => {
     await holds('count(increase(paxon_president_changes_total[1m]) > 0) >= 2')
     await holds('count(ALERTS{alertname=~"PaxonSeatAbsent|PaxonPriestDown"}) == 2')
     await admin.put('colour', 'blue')
+    await Citizen.reportBackup(admin)
+    await holds('sum(paxon_write_seconds_count) > 0')
+    await admin.put('colour', (await admin.get('colour')).value ?? '')
     await holds('sum(paxon_requests_total{kind="petition"}) > 0 and max(paxon_keys) == 1')
 
     const { panels } = JSON.parse(readFileSync(join(MONITORING, 'dashboard.json'), 'utf8')) as {

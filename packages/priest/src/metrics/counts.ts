@@ -8,6 +8,8 @@ import {
   isAccountLimit,
   type ParliamentError,
 } from '@paxon/wire'
+import { Durations } from './durations.ts'
+import { Latencies } from './latencies.ts'
 import { TeamCounts } from './team-counts.ts'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
@@ -49,6 +51,7 @@ export class Counts {
   /** Writes refused by an account's rate limit. Not included in `refused`, since they do not indicate load. */
   limited = 0
   readonly teams = new TeamCounts()
+  readonly latencies = new Latencies()
   readonly syncs = new Durations(SYNC_BOUNDS_MS)
   readonly stalls = new Durations(STALL_BOUNDS_MS)
   presidentChanges = 0
@@ -96,28 +99,5 @@ export class Counts {
     if (ballot === null || sameBallot(ballot, this.ballot)) return
     if (this.ballot !== null) this.presidentChanges += 1
     this.ballot = ballot
-  }
-}
-
-/** A histogram of times. */
-export class Durations {
-  /** Sorted by upper bound; the last is infinite. Counts are not cumulative. */
-  readonly buckets: readonly { readonly boundMs: number; count: number }[]
-  sumMs = 0
-  /** Longest duration since `Samples` last reset this to 0. */
-  longestMs = 0
-
-  constructor(boundsMs: readonly number[]) {
-    this.buckets = [...boundsMs, Number.POSITIVE_INFINITY].map((boundMs) => ({ boundMs, count: 0 }))
-  }
-
-  add(ms: number): void {
-    this.sumMs += ms
-    if (ms > this.longestMs) this.longestMs = ms
-    for (const bucket of this.buckets) {
-      if (ms > bucket.boundMs) continue
-      bucket.count += 1
-      return
-    }
   }
 }

@@ -1,4 +1,4 @@
-import type { Durations } from './counts.ts'
+import type { Durations } from './durations.ts'
 
 // The Prometheus text format. Our metric names and help texts need no escaping.
 
@@ -47,13 +47,29 @@ const escaped = (text: string): string =>
     .replace(/\n/g, '\\n')
     .replace(/\p{Cs}/gu, '\ufffd')
 
-export function histogram(name: string, { buckets, sumMs }: Durations, help: string): Metric {
+export const histogram = (name: string, durations: Durations, help: string): Metric =>
+  metric(name, 'histogram', help, samplesOf(durations))
+
+/** @param histograms keyed by label value */
+export function histogramBy(
+  name: string,
+  label: string,
+  histograms: ReadonlyMap<string, Durations>,
+  help: string,
+): Metric {
+  const samples = [...histograms].flatMap(([of, durations]) => samplesOf(durations, `${label}="${escaped(of)}"`))
+  return metric(name, 'histogram', help, samples)
+}
+
+function samplesOf({ buckets, sumMs }: Durations, ...labels: string[]): (readonly [string, number])[] {
   let total = 0
   const samples = buckets.map(({ boundMs, count }) => {
     total += count
-    return [`_bucket{le="${Number.isFinite(boundMs) ? boundMs / 1_000 : '+Inf'}"}`, total] as const
+    const le = `le="${Number.isFinite(boundMs) ? boundMs / 1_000 : '+Inf'}"`
+    return [`_bucket{${[...labels, le]}}`, total] as const
   })
-  return metric(name, 'histogram', help, [...samples, ['_sum', sumMs / 1_000], ['_count', total]])
+  const own = labels.length === 0 ? '' : `{${labels}}`
+  return [...samples, [`_sum${own}`, sumMs / 1_000], [`_count${own}`, total]]
 }
 
 export const textOf = async (metrics: readonly Metric[]): Promise<string> =>

@@ -1,6 +1,6 @@
 import { reachesInto } from '@paxon/law'
 import type { Clock, HttpAnswer } from '@paxon/messenger'
-import { fullestPrefixes, isChangeWaiting, type PriestStatus } from '@paxon/wire'
+import { fullestPrefixes, isChangeWaiting, type PriestStatus, RELEASE } from '@paxon/wire'
 import type { HttpCounts } from '../http-host.ts'
 import type { Member } from '../member.ts'
 import type { Health } from '../status-and-ready.ts'
@@ -11,6 +11,7 @@ import {
   counterBy,
   gauge,
   histogram,
+  histogramBy,
   labelled,
   type Metric,
   type Series,
@@ -33,6 +34,8 @@ export interface MetricsFacts {
   /** Undefined if the HTTP API is off. */
   readonly http: HttpCounts | undefined
   readonly showsTeams: boolean
+  /** Unix time in ms; undefined without a wall clock. */
+  readonly date: number | undefined
 }
 
 /**
@@ -80,6 +83,7 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
       verdict?.mayRead ? member?.ownLaw?.amendments.holdsCommands === true : null,
       'Whether a law of your own is paused, or waits for a migration.',
     ),
+    labelled('paxon_release_info', 'gauge', [[{ release: RELEASE }, 1]], 'The release that it runs.'),
     gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),
     gauge('paxon_feature_level_supported', status.latestLevel, 'The highest feature level of its release.'),
     gauge('paxon_certificate_end_seconds', end && end / 1_000, 'When its certificate or an authority ends, Unix time.'),
@@ -94,6 +98,12 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
       'Whether a full store would outgrow its heap or container.',
     ),
     histogram('paxon_loop_stall_seconds', counts.stalls, 'Times in which it was paused or busy for over 150 ms.'),
+    histogramBy(
+      'paxon_peer_round_trip_seconds',
+      'peer',
+      counts.latencies.roundTrips,
+      'How long its pings to a peer took.',
+    ),
   ]
 }
 
@@ -105,6 +115,8 @@ function ofCitizens({ status, counts, member, citizens, storeRefusals }: Metrics
   return [
     gauge('paxon_citizens', citizens, 'Connections of citizens.'),
     counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
+    histogram('paxon_write_seconds', counts.latencies.writes, 'How long their writes took, from arrival to reply.'),
+    histogram('paxon_read_seconds', counts.latencies.reads, 'How long their reads took, from arrival to reply.'),
     counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
     counter('paxon_account_limited_total', counts.limited, 'Their writes that were beyond the limit of an account.'),
     counter(
@@ -187,9 +199,12 @@ function ofHttp({ http }: MetricsFacts): Metric[] {
   ]
 }
 
-function ofStorage({ status, health, counts, member }: MetricsFacts): Metric[] {
+function ofStorage({ status, health, counts, member, date }: MetricsFacts): Metric[] {
   const { snapshot, applied } = status
   const snapshotAge = member && Math.max(0, applied - (snapshot?.decree ?? 0))
+  // A priest that is catching up passes through the reports of old backups.
+  const backedUpAt = member?.isCatchingUp === false ? member.lawKeeper.backedUpAt : 0
+  const backupAge = backedUpAt && date ? Math.max(0, date - backedUpAt) / 1_000 : null
   return [
     histogram('paxon_sync_seconds', counts.syncs, 'How long it took to write and sync a batch of the ledger.'),
     gauge('paxon_sync_pending_seconds', (health.syncingMs ?? 0) / 1_000, 'How long the sync under way has taken.'),
@@ -197,6 +212,7 @@ function ofStorage({ status, health, counts, member }: MetricsFacts): Metric[] {
     gauge('paxon_disk_free_bytes', status.diskFreeBytes, 'Free space on the disk of its ledger.'),
     gauge('paxon_snapshot_bytes', snapshot?.bytes ?? 0, 'The size of its last snapshot.'),
     gauge('paxon_snapshot_age_decrees', snapshotAge, 'Decrees carried out since its last snapshot.'),
+    gauge('paxon_backup_age_seconds', backupAge, 'Time since "parliament backup" last wrote a file.'),
   ]
 }
 

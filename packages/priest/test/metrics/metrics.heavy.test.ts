@@ -1,7 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Citizen } from '@paxon/citizen'
 import { LATEST_LEVEL } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
+import { RELEASE } from '@paxon/wire'
 import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
 import { metricsPage } from '../../../../testing/internals.ts'
 import { Authority } from '../../../../testing/messenger/authority.ts'
@@ -58,6 +60,7 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
     paxon_seats_present: 3,
     paxon_lag_decrees: 0,
     paxon_feature_level: LATEST_LEVEL,
+    [`paxon_release_info{release="${RELEASE}"}`]: 1,
     paxon_keys: 2,
     paxon_leases: 1,
     paxon_locks: 1,
@@ -70,12 +73,20 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   })
   await settled(island, citizen.limitMemory(2 ** 20))
   await settled(island, citizen.limitPrefix('private-', 2 ** 19))
+  follower.date = () => 2_000
+  await settled(island, Citizen.reportBackup(citizen))
   await island.pass(100)
   const text = await follower.priest.metrics()
   expect(samplesOf(text)).toMatchObject({ paxon_citizens: 1, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
   expect(text).not.toContain('private')
   expect(new Set(Object.keys(samplesOf(text)))).toEqual(
-    new Set([...series, 'paxon_memory_limit_bytes', 'paxon_prefix_used_ratio', 'paxon_history_oldest_seconds']),
+    new Set([
+      ...series,
+      'paxon_memory_limit_bytes',
+      'paxon_prefix_used_ratio',
+      'paxon_history_oldest_seconds',
+      'paxon_backup_age_seconds',
+    ]),
   )
 
   const page = readFileSync(join(__dirname, '../../../../docs/reference/METRICS.md'), 'utf8')
@@ -141,6 +152,62 @@ test('a scrape asks no disk, and shows how long a sync has hung and has taken', 
   expect(slowSyncs(after)).toBe(1)
   expect(after.paxon_sync_pending_seconds).toBe(0)
   expect(after['paxon_sync_seconds_bucket{le="2.5"}']).toBe(after.paxon_sync_seconds_count)
+})
+
+test('writes, reads and pings take as long as the network needs, and a request counts at one priest', async () => {
+  const island = await Island.founded(...NAMES)
+  const { follower, president } = island
+  const citizen = citizenOf(island, [follower.name])
+  await settled(island, citizen.put('k', 'v'))
+  const before = await scrape(follower)
+  island.delayMs = (from, to) => (NAMES.includes(from) && NAMES.includes(to) ? 30 : 0)
+  await settled(island, citizen.put('k', 'w'))
+  await settled(island, citizen.get('k'))
+  await failure(island, citizen.get('k', { level: 'at-least', atLeast: 1_000, deadlineMs: 200 }))
+  await island.pass(3_000)
+  const after = await scrape(follower)
+  const risen = (series: string) => (after[`paxon_${series}`] ?? Number.NaN) - (before[`paxon_${series}`] ?? 0)
+  expect([risen('write_seconds_count'), risen('read_seconds_count')]).toEqual([1, 1])
+  expect([risen('write_seconds_bucket{le="0.1"}'), risen('write_seconds_bucket{le="0.25"}')]).toEqual([0, 1])
+  expect(risen('read_seconds_sum')).toBeCloseTo(0.06, 2)
+  const pings = (what: string) => risen(`peer_round_trip_seconds_${what}{peer="${president.name}"}`)
+  expect(pings('sum') / pings('count')).toBeCloseTo(0.06, 2)
+  expect(await scrape(president)).toMatchObject({ paxon_write_seconds_count: 0, paxon_read_seconds_count: 0 })
+})
+
+test('a write that times out in flight counts as slow', async () => {
+  const island = await Island.founded(...NAMES)
+  const citizen = citizenOf(island, [island.president.name])
+  await settled(island, citizen.put('k', 'v'))
+  const { president } = island
+  for (const name of NAMES) island.host(name).disk.hang()
+  await failure(island, citizen.put('k', 'w', { deadlineMs: 400 }))
+  const samples = await scrape(president)
+  expect(samples['paxon_write_seconds_bucket{le="0.1"}']).toBe(1)
+  expect(samples.paxon_write_seconds_count).toBeGreaterThan(1)
+})
+
+test('each priest knows the age of the last backup, also after a restart from a snapshot', async () => {
+  const island = await Island.foundedWith({ snapshotIntervals: { decrees: 5 } }, ...NAMES)
+  for (const name of NAMES) island.host(name).date = () => 1e12 + island.clock.now()
+  const { follower } = island
+  const citizen = citizenOf(island, [follower.name])
+  await settled(island, citizen.put('k', 'v'))
+  expect(await scrape(follower)).not.toHaveProperty('paxon_backup_age_seconds')
+  await settled(island, Citizen.reportBackup(citizen))
+  const [reportedAt, { applied }] = [island.clock.now(), island.president.status]
+  while ((follower.status.snapshot?.decree ?? 0) <= applied) {
+    await settled(island, citizen.put('k', 'v'))
+    await island.pass(100)
+  }
+  follower.kill()
+  void follower.start()
+  await island.pass(3_000)
+  for (const name of NAMES)
+    expect((await scrape(island.host(name))).paxon_backup_age_seconds).toBeCloseTo(
+      (island.clock.now() - reportedAt) / 1_000,
+      1,
+    )
 })
 
 test('a process that stood still counts as a stall, and writes between quiet times do not', async () => {
