@@ -59,6 +59,12 @@ export const COMMANDS: readonly Row[] = [
     load: async () => (await import('./commands/init.ts')).init,
   },
   {
+    usage: 'founders <host...>',
+    describe: 'name other priests in a charter',
+    section: 'repairs',
+    load: async () => (await import('./commands/founders.ts')).founders,
+  },
+  {
     usage: 'authority',
     describe: 'write a new certificate authority (CA) into a charter',
     section: 'repairs',

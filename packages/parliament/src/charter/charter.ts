@@ -103,10 +103,10 @@ export function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uin
 }
 
 /** The content of `config.json`: the settings `--priests` and `--at`, in the same order. */
-export const configOf = (founders: readonly Founder[]) => ({
-  priests: founders.map(({ name }) => name),
-  at: founders.map(({ url }) => url),
-})
+export function configText(founders: readonly Founder[]): string {
+  const config = { priests: founders.map(({ name }) => name), at: founders.map(({ url }) => url) }
+  return `${JSON.stringify(config, null, 2)}\n`
+}
 
 /** Parses `config.json`. @throws RangeError whose message is meant to follow the file's path */
 export function foundersIn(bytes: Uint8Array): readonly Founder[] {

@@ -3,7 +3,7 @@ import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { keepOutOfGit } from '@paxon/ledger'
 import { secretWeakness } from '@paxon/messenger'
 import { checkOptionsOf, listOf, ParliamentError } from '@paxon/wire'
-import { charterFiles, configOf } from './charter.ts'
+import { charterFiles, configText } from './charter.ts'
 import { type Founder, foundersFrom } from './hosts.ts'
 
 /** The options of {@link writeCharter}. */
@@ -38,7 +38,7 @@ export async function writeCharter(options: WriteCharterOptions): Promise<readon
     [files.ca]: authority.cert,
     [files.caKey]: authority.key,
     [files.rights]: '{}\n',
-    [files.config]: `${JSON.stringify(configOf(founders), null, 2)}\n`,
+    [files.config]: configText(founders),
   })
   return founders
 }
