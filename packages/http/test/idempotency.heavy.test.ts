@@ -286,6 +286,14 @@ test("the leases of a rights file's entry count against its quota, which refuses
   const second = await done(a.lease())
   expect(await failure(island, a.lease())).toEqual(said('REFUSED_BY_LAW', 'none', /"a\/".*leases/))
   expect(await lease('j')).toMatchObject(refused(422, 'REFUSED_BY_LAW'))
+  for (const body of [
+    '{"ttl":9000,"op":"lease"}',
+    ' {"op":"lease","ttl":9000}',
+    '{"op":"le\\u0061se","ttl":9000}',
+    '{"op":"delete","op":"lease","ttl":9000}',
+    '{"op":"lease","ttl":9000,"quota":"b/"}',
+  ])
+    expect(String(Buffer.from((await done(a.propose(Buffer.from(body)))).answer))).toMatch(/a\/.*leases/)
   expect((await lease('k')).json.lease).toBe(first.json.lease)
   await done(Promise.all([b.lease(), b.lease(), b.lease()]))
   await done(second.end())

@@ -52,6 +52,7 @@ export function withoutForbiddenLeases(
 
 /**
  * Adds the quota to a request for a lease by an entry of the rights file, whose prefixes the law does not know.
+ * The body is parsed as the law parses it, since its first bytes need not name its operation.
  * @returns null if the request is unchanged
  */
 export function withLeaseQuota(
@@ -59,7 +60,7 @@ export function withLeaseQuota(
   { account, write }: Pick<Rights, 'account' | 'write'>,
   law: Pick<KeyValueLaw, 'leaseQuotaOf'>,
 ): Uint8Array | null {
-  const quota = account === null && nameOfOperation(body) === 'lease' ? law.leaseQuotaOf(write) : undefined
+  const quota = account === null ? law.leaseQuotaOf(write) : undefined
   const read = quota === undefined ? '' : readOperation(body)
   if (typeof read === 'string' || read.op !== 'lease') return null
   const [limited, tag] = [leaseBody(read.ttl, quota), tagOf(body)]
