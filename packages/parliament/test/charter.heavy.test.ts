@@ -119,7 +119,8 @@ describe('a charter', () => {
     writeFileSync(files[of], '')
     await expect(readAsPriest()).rejects.toEqual(refusal(files[of]))
     rmSync(files[of])
-    await expect(readAsPriest()).rejects.toEqual(refusal(files[of]))
+    if (of === 'rights') expect((await readAsPriest()).rights).toEqual({})
+    else await expect(readAsPriest()).rejects.toEqual(refusal(files[of]))
   })
 
   test.each(['utf8', 'utf16le'] as const)('with CRLF and a BOM in %s is read like a clean one', async (encoding) => {

@@ -74,7 +74,7 @@ test('what cannot be read, is too large or is refused changes nothing, and is lo
 test('a file that is skipped lets the others of a folder count, but not at the start', async () => {
   const read: ReadFiles<string[]> = async (files) => {
     const names = await files.namesIn('the folder', dir)
-    if (names.includes('bad')) files.skip('one is bad')
+    if (names.includes('bad')) files.skipped.push('one is bad')
     return names.filter((name) => name !== 'bad')
   }
   mkdirSync(join(dir, '..data'))

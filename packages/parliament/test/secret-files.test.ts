@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
 import { temporaryFolder } from '../../../testing/folder.ts'
@@ -85,7 +85,6 @@ describe.each<[what: string, spoil: () => void, named: RegExp]>([
   ['an unknown field', withShop({ secretFiles: [], writes: [] }), /rights.json.* shop .*"writes".*"write"/],
   ['a field in another case', withShop({ secretFiles: [], READ: [] }), /shop .*"READ".*"read"/],
   ['a secret in an unknown field', withShop({ secrets: [sesame('shop')] }), /shop .*"secrets"/],
-  ['a secret in place of its file', withShop({ secretFiles: [sesame('shop')] }), /file 1 .*shop .*ENOENT/],
   ['a secret in place of an entry', withShop(sesame('shop')), /shop is not an object/],
   ['a path with a zero in it', withShop({ secretFiles: [`${sesame('shop')}\0`] }), /file 1 .*shop/],
   ['an entry without secretFiles', withShop({ read: [] }), /"secretFiles" .*shop/],
@@ -106,6 +105,56 @@ describe.each<[what: string, spoil: () => void, named: RegExp]>([
     spoil()
     expect(await again()).toEqual({ secrets: AT_START, warned: [expect.stringMatching(named)] })
     expect(await again()).toEqual({ secrets: AT_START, warned: [] })
+  })
+})
+
+describe('a file that is gone', () => {
+  const withoutSecret = { billing: { ...AT_START.rights.billing, secrets: [] } }
+
+  describe.each([
+    ['billing.secret', withoutSecret, /missing file: secret file 1 .*billing .*does not exist/],
+    ['rights.json', {}, /missing file: .*rights.json does not exist/],
+  ])('%s', (name, rights, named) => {
+    test('takes its access away at the third poll, and gives it back when it returns', async () => {
+      const [again, content] = [await followed(), readFileSync(path(name))]
+      for (const _ of ['first', 'second']) {
+        rmSync(path(name))
+        expect((await again()).secrets).toEqual(AT_START)
+        expect((await again()).secrets).toEqual(AT_START)
+        expect(await again()).toEqual({ secrets: { ...AT_START, rights }, warned: [expect.stringMatching(named)] })
+        expect(await again()).toEqual({ secrets: { ...AT_START, rights }, warned: [] })
+        write(name, content)
+        expect(await again()).toEqual({ secrets: AT_START, warned: [] })
+      }
+    })
+
+    test('lets a process start, with one warning', async () => {
+      rmSync(path(name))
+      const again = await followed()
+      expect(await again()).toEqual({ secrets: { ...AT_START, rights }, warned: [expect.stringMatching(named)] })
+    })
+  })
+
+  test.each<[string, () => void, object]>([
+    ['the secret of an entry, beside a broken rights file', () => write('rights.json', '{'), { rights: withoutSecret }],
+    [
+      'the folder of accepted secrets too',
+      () => rmSync(path('accepted'), { recursive: true }),
+      { acceptSecrets: [], rights: withoutSecret },
+    ],
+    ['but never the main secret', () => rmSync(path('secret')), { rights: withoutSecret }],
+  ])('%s', async (_, spoil, changed) => {
+    const again = await followed()
+    spoil()
+    rmSync(path('billing.secret'))
+    await again()
+    await again()
+    expect((await again()).secrets).toEqual({ ...AT_START, ...changed })
+  })
+
+  test('a secret in place of its file is not shown', async () => {
+    withShop({ secretFiles: [sesame('shop')] })()
+    expect((await (await followed())()).warned).toEqual([expect.stringMatching(/file 1 .*shop .*does not exist/)])
   })
 })
 

@@ -5,6 +5,7 @@ import { cleanCertificates, cleanPrivateKey, PEM_BYTES_MAX } from '@paxon/messen
 import { checkSecrets, rightsDigestOf } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type Charter, charterFile, NEW_SECRET, OLD_SECRET, readCharter } from '../charter/charter.ts'
+import { warn } from '../output/print-and-exit-codes.ts'
 import { readSecrets } from '../reloading/secrets.ts'
 
 export interface Authority {
@@ -52,6 +53,7 @@ export async function readLocalCharter(dir: string): Promise<LocalCharter> {
     rights: files.rights,
     charter: dir,
   })
+  for (const loss of read?.losses ?? []) warn(loss)
   const rights = read?.value.secrets.rights ?? {}
   const accepted = new Map(Object.entries(read?.value.ofFolder ?? {}).map(([path, text]) => [basename(path), text]))
   const trusted = charter.authorities.map(authorityOf)

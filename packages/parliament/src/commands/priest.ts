@@ -19,7 +19,7 @@ import { type Setting, type Settings, textsFor, type Values } from '../input/set
 import { isWildcard, shownPath } from '../input/value-parsers.ts'
 import { forCommandLine } from '../output/advice.ts'
 import { openLog } from '../output/logger.ts'
-import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.ts'
+import { EXIT, outliveReaders, print, warn } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
 import { followFiles } from '../reloading/follow-files.ts'
 import { readSecrets } from '../reloading/secrets.ts'
@@ -187,7 +187,7 @@ export async function printConfig(
     )
     if (setting !== 'secret-file' || shown === null) continue
     // Reading the files shows a mistake in them now, and not only when the priest starts.
-    await readSecrets(values)
+    for (const loss of (await readSecrets(values))?.losses ?? []) warn(loss)
     print(json, { setting: 'secret', value: '********', from: shown }, `secret = ********  (${shown})`)
   }
   return EXIT.DONE

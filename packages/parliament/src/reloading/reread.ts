@@ -8,6 +8,8 @@ import { shownPath } from '../input/value-parsers.ts'
 
 /** The polling interval. A file watcher would miss changes, since Kubernetes swaps a symlink to the files' folder. */
 export const REREAD_MS = 2_000
+/** A file is gone once this many polls in a row have missed it, which is about 5 s after it was deleted. */
+const POLLS_UNTIL_GONE = 3
 
 /**
  * Builds a setting from files. The result must be plain data, since it is compared with the previous one.
@@ -24,6 +26,8 @@ export class Reread<T> {
   #value: T
   /** The errors of the last read, which have already been logged. */
   #complaints: readonly string[] = []
+  /** The files that the last read has done without, which have already been logged. */
+  #losses: readonly string[] = []
 
   /**
    * Reads the files for the first time.
@@ -33,7 +37,7 @@ export class Reread<T> {
   static async start<T>(what: string, read: ReadFiles<T>): Promise<Reread<T>> {
     const files = new Files()
     const value = await read(files, null)
-    const [skipped] = files.takeSkipped()
+    const [skipped] = files.skipped
     if (skipped !== undefined) throw new ParliamentError('USAGE', skipped)
     return new Reread(what, read, files, value)
   }
@@ -47,6 +51,11 @@ export class Reread<T> {
 
   get value(): T {
     return this.#value
+  }
+
+  /** Says which files the last read has done without. */
+  get losses(): readonly string[] {
+    return this.#files.losses
   }
 
   /** Whether the last read found an unusable file. A restart would then fail. */
@@ -63,6 +72,7 @@ export class Reread<T> {
     let isStopped = false
     const again = async () => {
       const complaints: string[] = []
+      this.#files.beginPoll()
       try {
         const value = await this.#read(this.#files, this.#value)
         if (isStopped) return
@@ -78,9 +88,10 @@ export class Reread<T> {
         complaints.push((error as Error).message)
       }
       if (isStopped) return
-      this.#complain(log, [...this.#files.takeSkipped(), ...complaints])
+      this.#complain(log, [...this.#files.skipped, ...complaints])
       cancel = clock.after(REREAD_MS, again)
     }
+    this.#complain(log, [])
     let cancel = clock.after(REREAD_MS, again)
     return () => {
       isStopped = true
@@ -96,6 +107,10 @@ export class Reread<T> {
           `cannot use a file: ${why}; what was in force stays in force, but the next start would fail`,
         )
     this.#complaints = complaints
+    for (const why of new Set(this.losses))
+      if (!this.#losses.includes(why))
+        log.warn({ event: 'file missing', what: this.#what, why }, `gives no access by a missing file: ${why}`)
+    this.#losses = this.losses
   }
 }
 
@@ -103,7 +118,32 @@ export class Reread<T> {
 export class Files {
   /** Caches what was read from pipes, such as `<(vault read …)`. A second read would get nothing, or block forever. */
   readonly #piped = new Map<string, Uint8Array>()
-  #skipped: string[] = []
+  /** Why files of this poll could not be used, which does not fail the others. At startup it is still an error. */
+  skipped: string[] = []
+  /** Says which files this poll has done without, since they are gone. */
+  losses: string[] = []
+  /** How many polls in a row have missed each path, as of this poll and of the previous one. */
+  #missed = new Map<string, number>()
+  #missedBefore: ReadonlyMap<string, number> | null = null
+
+  beginPoll(): void {
+    this.skipped = []
+    this.losses = []
+    this.#missedBefore = this.#missed
+    this.#missed = new Map()
+  }
+
+  /** Whether a path is missing at startup, or for longer than it takes to replace a file. */
+  async isGone(path: string): Promise<boolean> {
+    const code = await stat(path).then(
+      () => null,
+      (error: NodeJS.ErrnoException) => error.code,
+    )
+    if (this.#piped.has(path) || (code !== 'ENOENT' && code !== 'ENOTDIR')) return false
+    const polls = this.#missedBefore === null ? POLLS_UNTIL_GONE : (this.#missedBefore.get(path) ?? 0) + 1
+    this.#missed.set(path, polls)
+    return polls >= POLLS_UNTIL_GONE
+  }
 
   /**
    * Reads a file and parses it with `make`.
@@ -134,16 +174,6 @@ export class Files {
     } catch (error) {
       throw unusable(what, folder, error)
     }
-  }
-
-  /** Records an unusable file without failing the read of the others. At startup it is still an error. */
-  skip(why: string): void {
-    this.#skipped.push(why)
-  }
-
-  /** Returns and clears the errors recorded by `skip`. */
-  takeSkipped(): string[] {
-    return this.#skipped.splice(0)
   }
 
   async #bytes(path: string, bytesMax: number): Promise<Uint8Array> {

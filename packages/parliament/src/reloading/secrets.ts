@@ -4,6 +4,7 @@ import { ParliamentError } from '@paxon/wire'
 import { CONFIG_BYTES_MAX, charterFiles, foundersIn } from '../charter/charter.ts'
 import { inputJson } from '../input/json-input.ts'
 import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../input/secret-file.ts'
+import { shownPath } from '../input/value-parsers.ts'
 import { type Files, Reread } from './reread.ts'
 
 // Loads a server's secrets: its main one, other accepted ones, and those in the rights file.
@@ -26,17 +27,26 @@ interface SecretValues {
 /** The last valid secret read from each file, by path. */
 type Texts = Readonly<Record<string, string>>
 
+/** An entry of the rights file, with the resolved paths of its secrets. */
+interface Entry {
+  readonly name: string
+  readonly prefixes: object
+  readonly paths: readonly string[]
+}
+
 export interface SecretFiles {
   readonly secrets: Secrets & { readonly secret: string }
   readonly ofFolder: Texts
+  readonly entries: readonly Entry[]
   readonly ofEntries: Texts
 }
 
-type Rights = Pick<SecretFiles, 'ofEntries'> & Pick<Secrets, 'rights'>
+type Rights = Pick<SecretFiles, 'entries' | 'ofEntries'>
 
 /**
  * Reads all secret files. On a reread, an unusable file keeps its old value while the others are still updated. That
- * way, a typo in the rights file cannot hold up the replacement of a stolen secret.
+ * way, a typo in the rights file cannot hold up the replacement of a stolen secret. But a file that is gone
+ * gives no access, apart from the main secret, without which anybody would have it.
  * @returns null if no secret is configured
  * @throws ParliamentError USAGE, which never reveals a file's content
  */
@@ -61,18 +71,21 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
         files.read("the charter's file", charterFiles(charter).config, CONFIG_BYTES_MAX, foundersIn),
       )
     const shared = { secret, acceptSecrets: Object.values(ofFolder) }
-    if (file === null) return { secrets: shared, ofFolder, ofEntries: {} }
-    const joined = ({ rights, ofEntries }: Rights): SecretFiles => {
-      const secrets = { ...shared, rights }
+    if (file === null) return { secrets: shared, ofFolder, entries: [], ofEntries: {} }
+    const joined = (read: Rights): SecretFiles => {
+      const secrets = { ...shared, rights: rightsOf(read) }
       ofRightsFile(file, () => checkSecrets(secrets, law === null))
-      return { secrets, ofFolder, ofEntries }
+      return { secrets, ofFolder, ...read }
     }
     try {
       return joined(await rightsAt(files, file, before?.ofEntries ?? {}))
     } catch (error) {
       if (before === null || !(error instanceof ParliamentError)) throw error
-      files.skip(error.message)
-      return joined({ rights: before.secrets.rights, ofEntries: before.ofEntries })
+      files.skipped.push(error.message)
+      const ofEntries: Record<string, string> = {}
+      for (const [path, text] of Object.entries(before.ofEntries))
+        if (!(await files.isGone(path))) ofEntries[path] = text
+      return joined({ entries: before.entries, ofEntries })
     }
   })
 }
@@ -89,12 +102,17 @@ async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promi
     return await reading
   } catch (error) {
     if (before === undefined || !(error instanceof ParliamentError)) throw error
-    files.skip(error.message)
+    files.skipped.push(error.message)
     return before
   }
 }
 
 async function folderAt(files: Files, folder: string, prefix: string, before: SecretFiles | null): Promise<Texts> {
+  if (before !== null && (await files.isGone(folder))) {
+    // The priest would not start without it.
+    files.skipped.push('the folder of accepted secrets is gone, and its secrets with it: make it again')
+    return {}
+  }
   const all = await files.namesIn('', folder).catch((error: Error) => Promise.reject(unusableFolder(error)))
   const names = all.filter((name) => name.startsWith(prefix))
   if (names.length > ACCEPTED_SECRETS_MAX)
@@ -119,22 +137,35 @@ function unusableFolder(error: Error): ParliamentError {
 }
 
 async function rightsAt(files: Files, file: string, before: Texts): Promise<Rights> {
-  const json = await files.read('the rights file', file, RIGHTS_BYTES_MAX, inputJson)
+  const entries: Entry[] = []
   const ofEntries: Record<string, string> = {}
-  const entries: [string, unknown][] = []
-  for (const [name, { secretFiles, ...prefixes }] of ofRightsFile(file, () => entriesIn(json, 'secretFiles'))) {
-    const secrets: string[] = []
-    for (const [at, given] of ofRightsFile(file, () => pathsIn(name, secretFiles)).entries()) {
-      const secretFile = resolve(dirname(file), given)
-      const reading = entrySecretAt(files, secretFile, `secret file ${at + 1} of the entry ${name} in ${file}`)
-      ofEntries[secretFile] = await orAsBefore(files, before[secretFile], reading)
-      secrets.push(ofEntries[secretFile])
-    }
-    entries.push([name, { ...prefixes, secrets }])
+  if (await files.isGone(file)) {
+    files.losses.push(`the rights file ${shownPath(file)} does not exist, so there are no entries`)
+    return { entries, ofEntries }
   }
-  // The cast is safe because `checkSecrets` validates the prefixes afterwards.
-  return { rights: Object.fromEntries(entries) as Secrets['rights'], ofEntries }
+  const json = await files.read('the rights file', file, RIGHTS_BYTES_MAX, inputJson)
+  for (const [name, { secretFiles, ...prefixes }] of ofRightsFile(file, () => entriesIn(json, 'secretFiles'))) {
+    const paths = ofRightsFile(file, () => pathsIn(name, secretFiles)).map((given) => resolve(dirname(file), given))
+    entries.push({ name, prefixes, paths })
+    for (const [at, path] of paths.entries()) {
+      const what = `secret file ${at + 1} of the entry ${name} in ${file}`
+      if (await files.isGone(path)) files.losses.push(`${what} does not exist: ${WHERE_PATHS_BEGIN}`)
+      else ofEntries[path] = await orAsBefore(files, before[path], entrySecretAt(files, path, what))
+    }
+  }
+  return { entries, ofEntries }
 }
+
+/** The cast is safe because `checkSecrets` validates the prefixes afterwards. */
+const rightsOf = ({ entries, ofEntries }: Rights) =>
+  Object.fromEntries(
+    entries.map(({ name, prefixes, paths }) => [
+      name,
+      { ...prefixes, secrets: paths.flatMap((path) => ofEntries[path] ?? []) },
+    ]),
+  ) as Secrets['rights']
+
+const WHERE_PATHS_BEGIN = 'check its path, which counts from the folder of the rights file'
 
 /** Reads an entry's secret. Errors omit the path, since a user may have written the secret itself there. */
 async function entrySecretAt(files: Files, file: string, what: string): Promise<string> {
@@ -144,7 +175,7 @@ async function entrySecretAt(files: Files, file: string, what: string): Promise<
     const { cause } = error as Error
     if (cause instanceof RangeError) throw usage(`${what} ${cause.message}`)
     const { code = 'no path' } = (cause ?? error) as NodeJS.ErrnoException
-    throw usage(`${what} cannot be read (${code}): check its path, which counts from the folder of the rights file`)
+    throw usage(`${what} cannot be read (${code}): ${WHERE_PATHS_BEGIN}`)
   }
 }
 
