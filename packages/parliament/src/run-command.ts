@@ -39,6 +39,9 @@ export async function runCommand(
     for (const warning of (await check?.(value, resolved)) ?? []) warn(warning)
     Object.assign(resolved.values, await supply?.(value, resolved))
   }
+  for (const [name, { otherwise }] of settings)
+    if (otherwise !== undefined && resolved.values[name] === null)
+      Object.assign(resolved.values, { [name]: otherwise(resolved) })
   for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
   // Remember the connection flags for suggested commands. Skip commands such as `serve`, where they mean something
   // else.

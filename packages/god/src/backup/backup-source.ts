@@ -38,6 +38,12 @@ export class BackupSource {
     )
   }
 
+  /** Returns the id of the parliament that was backed up, even if this release cannot restore it; null for no backup. */
+  async parliament(): Promise<string | null> {
+    await this.head().catch(() => {})
+    return this.check.head?.parliament ?? null
+  }
+
   /**
    * Yields the snapshot that follows the header.
    *

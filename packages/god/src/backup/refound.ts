@@ -115,7 +115,7 @@ export interface Refounded extends WrittenIsland {
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('refound', wanted, OPTIONS)
-  const { folders, dir, priests, endLeases = false, secrets, above, gone = [], ...given } = wanted
+  const { folders, dir, priests, endLeases = false, secrets, above, secretName, gone = [], ...given } = wanted
   if (!Array.isArray(gone)) throw badRequest(`gone is ${nameValue(gone)}: give a list of names, or leave it out.`)
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)
@@ -149,13 +149,18 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     lastNumber: executor.number + founding.alpha,
     priests: executor.membership.seats.map(({ name }) => nameOf(name)),
     isComplete: found.isMajority,
+    parliament: founding.parliament,
     predecessors: joinedPredecessors(
       [founding.parliament],
       ...remains.map(({ folder }) => predecessorsIn(disk, folder, founding.parliament)),
     ),
   }
   const names = priestNames(priests ?? old.priests)
-  const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases, secrets, above }, options)
+  const island = await writeIslandWith(
+    old,
+    { dir: resolve(dir), names, endLeases, secrets, above, secretName },
+    options,
+  )
   return { ...island, from: { parliament: founding.parliament, ...found }, ...left }
 }
 

@@ -42,7 +42,7 @@ export interface Restored extends WrittenIsland {
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('restore', options, OPTIONS)
-  const { file, dir, priests, endLeases = false, secrets, above, onRead, ...given } = options
+  const { file, dir, priests, endLeases = false, secrets, above, secretName, onRead, ...given } = options
   if (typeof file !== 'string' && !(file instanceof Uint8Array) && !(Symbol.asyncIterator in Object(file)))
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
   const source = new BackupSource(file)
@@ -52,8 +52,8 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     const old = { snapshot: source.snapshot(onRead), bytes, law, alpha, lastNumber: decree, priests: oldNames }
     const island = await writeIslandWith(
       // A restore may be a rehearsal, so only `adopt` records that it replaces the old parliament.
-      { ...old, isComplete: false, predecessors: [] },
-      { dir: resolve(dir), names, endLeases, secrets, above },
+      { ...old, parliament, isComplete: false, predecessors: [] },
+      { dir: resolve(dir), names, endLeases, secrets, above, secretName },
       { ...nodeIslandWriter(), ...definedOf(given) },
     )
     return { ...island, from: { parliament, decree } }

@@ -18,12 +18,13 @@ import { GOD_LOCK } from '../island/folders.ts'
 import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.ts'
 import { nodeRandomHex } from '../random-hex.ts'
 import { firstNumber } from './first-number.ts'
+import { idAfter } from './lineage.ts'
 import { type LedgerWriterOptions, writeLedgers } from './write-ledgers.ts'
 
 // Creates a parliament with an initial state by writing its island, the folder that holds all its priests' folders.
 
 /** The old parliament's state and founding settings. */
-export interface OldState extends Pick<Founding, 'law' | 'alpha'> {
+export interface OldState extends Pick<Founding, 'parliament' | 'law' | 'alpha'> {
   /** In the format of `LawExecutor.snapshotInPieces`. */
   readonly snapshot: Pieces
   /** The length of the snapshot. */
@@ -55,10 +56,12 @@ export interface NewIslandOptions {
    * the future of this clock, from which the new ones otherwise derive.
    */
   readonly above?: number | undefined
+  /** @internal The name of a file in `dir` into which a new main secret is drawn. */
+  readonly secretName?: string | undefined
 }
 
 /** {@link NewIslandOptions} after validation. */
-interface NewIsland extends Pick<NewIslandOptions, 'secrets' | 'above'> {
+interface NewIsland extends Pick<NewIslandOptions, 'secrets' | 'above' | 'secretName'> {
   readonly dir: string
   readonly names: readonly Name[]
   readonly endLeases: boolean
@@ -79,6 +82,7 @@ export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions>
   endLeases: true,
   secrets: true,
   above: true,
+  secretName: true,
   disk: true,
   removeFolder: true,
   later: true,
@@ -123,7 +127,7 @@ export interface WrittenIsland {
  */
 export async function writeIslandWith(
   old: OldState,
-  { dir, names, endLeases, secrets, above }: NewIsland,
+  { dir, names, endLeases, secrets, above, secretName }: NewIsland,
   options: IslandWriterOptions,
 ): Promise<WrittenIsland> {
   const { disk, randomHex, unixMs } = options
@@ -137,7 +141,7 @@ export async function writeIslandWith(
     ...(secrets === 'new' && { drawSalt: () => randomHex(SALT_BYTES) }),
   })
   if (first.accounts.length > 0 && secrets === undefined && !old.isComplete) throw secretsUndecided(first.accounts)
-  const parliament = randomHex(16)
+  const parliament = idAfter(old.parliament, randomHex(16))
   const founding: Founding = { parliament, roll, alpha: old.alpha, law: old.law, format: first.level }
   const neededBytes = DISK_RESERVE_BYTES + old.bytes * names.length
   const noRoom = `${Math.ceil(neededBytes / 2 ** 20)} MiB must be free there, so make room, or give the option \`dir\` a folder on another disk`
@@ -149,6 +153,7 @@ export async function writeIslandWith(
       await writeLedgers(folder, { founding, decree, snapshot: first.pieces }, options)
       if (old.predecessors.length > 0)
         for (const name of names) await recordPredecessors(disk, join(folder, name), parliament, old.predecessors)
+      if (secretName !== undefined) await writeText(disk, join(folder, secretName), `${randomHex(32)}\n`)
       await writeText(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament }))
     })
   } catch (error) {

@@ -6,9 +6,9 @@ import { command } from '../define-command.ts'
 import { secretFrom } from '../input/secret-file.ts'
 import { flag, type Settings, value } from '../input/settings.ts'
 import { path } from '../input/value-parsers.ts'
-import { oldAccountsText } from '../output/old-accounts.ts'
 import { oldLeasesText } from '../output/old-leases.ts'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.ts'
+import { accessText } from '../output/restored-access.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
 import { lawFrom } from '../settings/law-module.ts'
 import { newParliament, newParliamentOptions } from '../settings/new-parliament.ts'
@@ -43,7 +43,7 @@ export const refound = command({
     ["refound ./saved/alpha --priests 'ada,bob,eve' --dir ./island2", 'with other priests'],
   ],
   run: async ({ values, all, json }) => {
-    const options = newParliamentOptions(values)
+    const options = newParliamentOptions(values, values['secret-file'] === null)
     const { dir, secrets } = options
     const { charter, priests } = restoredFor(values)
     if (values.law !== null) outliveOldCommands(json)
@@ -74,7 +74,7 @@ export const refound = command({
             `${name} of the old parliament could not be asked: make sure that it does not run before you start the new one.`,
         ),
         ...oldLeasesText(leases),
-        ...oldAccountsText(accounts, secrets),
+        ...accessText(accounts, options, values),
         howToStart(refounded, dir, values.law, charter, values.compose),
       ].join('\n'),
     )

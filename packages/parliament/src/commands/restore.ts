@@ -5,10 +5,10 @@ import { howToStart, warnOfOtherRoll } from '../charter/how-to-start.ts'
 import { command } from '../define-command.ts'
 import { readBackupName } from '../output/backup-folder.ts'
 import { latestBackupIn } from '../output/choose-backup.ts'
-import { oldAccountsText } from '../output/old-accounts.ts'
 import { oldLeasesText } from '../output/old-leases.ts'
 import { EXIT, print } from '../output/print-and-exit-codes.ts'
 import { withProgress } from '../output/progress.ts'
+import { accessText } from '../output/restored-access.ts'
 import { newParliament, newParliamentOptions } from '../settings/new-parliament.ts'
 
 export const restore = command({
@@ -72,7 +72,7 @@ export const restore = command({
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...(revision === undefined ? [] : [revisionText(revision)]),
         ...oldLeasesText(leases),
-        ...oldAccountsText(accounts, secrets),
+        ...accessText(accounts, options, values),
         howToStart(restored, dir, null, charter, values.compose),
       ].join('\n'),
     )

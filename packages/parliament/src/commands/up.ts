@@ -16,9 +16,10 @@ import { runningCommand } from '../running-command.ts'
 import { chamberSite, NO_SITE } from '../settings/chamber-site.ts'
 import { exposureFrom, exposureSettings } from '../settings/exposure.ts'
 import { islandEnvironment } from '../settings/god.ts'
+import { ISLAND } from '../settings/island-secret.ts'
 import { checkLaw } from '../settings/law-module.ts'
 import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.ts'
-import { ISLAND, islandDir } from '../settings/priests.ts'
+import { islandDir } from '../settings/priests.ts'
 import { onSignals } from '../signals.ts'
 
 // Take these two out, so that the help of `up` can list them further down.

@@ -7,11 +7,12 @@ import { command } from '../define-command.ts'
 import { secretFrom } from '../input/secret-file.ts'
 import { flag, list, orNull, rankOf, type Settings, type Values } from '../input/settings.ts'
 import { url as addressFrom } from '../input/value-parsers.ts'
-import { EXIT, print } from '../output/print-and-exit-codes.ts'
+import { EXIT, print, warn } from '../output/print-and-exit-codes.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
 import { readSecrets } from '../reloading/secrets.ts'
 import { charter } from '../settings/charter.ts'
-import { at, dir, ISLAND, priestAddresses } from '../settings/priests.ts'
+import { ISLAND } from '../settings/island-secret.ts'
+import { at, dir, priestAddresses } from '../settings/priests.ts'
 import { countdown, deadline, rightsFile, roundTrip, secretFile } from '../settings/shared-flags.ts'
 import { tlsCa } from '../settings/tls.ts'
 import { accessWith, askStatus, surveyPriests } from '../survey/ask-all-priests.ts'
@@ -122,7 +123,10 @@ async function secretOfEntry(name: string, values: SecretValues): Promise<{ secr
   if (file === null)
     return { missing: 'for an entry of the rights file, give --charter, or --rights and --secret-file' }
   if (values.rights === null && !existsSync(file)) return { missing: `there is no ${file}` }
-  const { rights = {} } = (await readSecrets({ ...values, 'accept-secrets': null, rights: file }))?.value.secrets ?? {}
+  const read = await readSecrets({ ...values, 'accept-secrets': null, rights: file })
+  // A missing file may be the one with the entry, or with its last secret.
+  if (read?.losses[0] !== undefined) warn(read.losses[0])
+  const { rights = {} } = read?.value.secrets ?? {}
   if (!Object.hasOwn(rights, name)) {
     const meant = nearestName(name, Object.keys(rights))
     return { missing: `${file} has no entry ${quoted(name)}${meant === null ? '' : ` (did you mean ${meant}?)`}` }

@@ -44,6 +44,8 @@ export interface Setting<T> {
   check?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<readonly string[]>
   /** For a setting that implies others, such as `--charter`: returns their new values. It is not called for null. */
   supply?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<Readonly<Record<string, unknown>>>
+  /** Finds a value for a setting that is still null after all others have supplied theirs. */
+  otherwise?(resolved: Resolved<Settings>): T
 }
 
 export type Settings = Readonly<Record<string, Setting<unknown>>>

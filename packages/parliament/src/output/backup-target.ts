@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { createReadStream, type Stats } from 'node:fs'
+import { createReadStream, existsSync, type Stats } from 'node:fs'
 import { type FileHandle, open, readlink, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createGunzip, createGzip } from 'node:zlib'
-import { asErrno, BackupCheck, isDiskFullError, isFileError, syncNames } from '@paxon/ledger'
+import { asErrno, BackupCheck, type BackupHead, isDiskFullError, isFileError, syncNames } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 
 /**
  * Replaces `file` atomically: writes a temporary file beside it, fsyncs, verifies and renames it. So `file` is always a
  * complete backup, the previous or the new one. A name that ends in `.gz` is compressed.
- * @throws ParliamentError USAGE, before reading `pieces`, if the file cannot be created; else DISK_FULL or
- * LEDGER_FAILED
+ * @throws ParliamentError USAGE, before reading `pieces`, if the file cannot be created, and afterwards if it has the
+ * backup of an unrelated parliament; else DISK_FULL or LEDGER_FAILED
  */
 export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const isZipped = /\.gz$/i.test(file)
@@ -24,7 +24,8 @@ export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8A
     } finally {
       await handle.close()
     }
-    await checkBackupFile(unfinished, isZipped)
+    const { parliament } = await checkBackupFile(unfinished, isZipped)
+    await refuseUnrelated(file, parliament)
     await rename(unfinished, path)
   } catch (error) {
     await rm(unfinished, { force: true }).catch(ignore)
@@ -37,6 +38,22 @@ export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8A
     const why = `${file} was written, but its folder cannot be synced (${asErrno(error).code}): write it to another disk`
     throw new ParliamentError('LEDGER_FAILED', why, 'unknown')
   }
+}
+
+/**
+ * Protects the backup of another parliament, unless this one was made from its state. If a disk is lost and `up` founds
+ * an empty parliament, the next scheduled backup would otherwise replace the only copy of the data.
+ */
+async function refuseUnrelated(file: string, parliament: string): Promise<void> {
+  if (!existsSync(file)) return
+  const { BackupSource, comesFrom } = await import('@paxon/god')
+  const source = new BackupSource(file)
+  const old = await source.parliament().finally(() => source.close())
+  if (old === null || old === parliament || comesFrom(parliament, old)) return
+  throw new ParliamentError(
+    'USAGE',
+    `${file} was not changed, since it has a backup of parliament ${old}, and this one, ${parliament}, was not restored from that. If you have lost those data, restore them from that file. Otherwise move it away, or give --to another name`,
+  )
 }
 
 /** Ignores an error. It suits `pipeline`, whose errors also reach whoever reads the resulting stream. */
@@ -93,8 +110,8 @@ function notWritten(file: string, error: unknown): ParliamentError {
 }
 
 /** Verifies a backup file. @throws RangeError if it is incomplete or corrupt; also file system and zlib errors */
-export async function checkBackupFile(file: string, isZipped: boolean): Promise<void> {
+export async function checkBackupFile(file: string, isZipped: boolean): Promise<BackupHead> {
   const [check, written] = [new BackupCheck(), createReadStream(file)]
   for await (const piece of isZipped ? pipeline(written, createGunzip(), ignore) : written) check.add(piece)
-  check.finish()
+  return check.finish()
 }

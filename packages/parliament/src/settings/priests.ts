@@ -16,14 +16,13 @@ import { runningCommand } from '../running-command.ts'
 import { type Times, timesOf } from '../scaled-timeouts.ts'
 import { onSignals } from '../signals.ts'
 import { charter } from './charter.ts'
+import { ISLAND } from './island-secret.ts'
 import { deadline, roundTrip, secretFile } from './shared-flags.ts'
 import { tlsCa } from './tls.ts'
 import { parliamentUrl } from './url.ts'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 
-/** The default data folder of a local cluster (an "island"). */
-export const ISLAND = './island'
 const FIRST_PORT = 4_701
 const PORTS = 9
 

@@ -2,6 +2,7 @@ import { isLoopback } from '@paxon/messenger'
 import { cleanText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
 import { flag, type Resolved, type Setting, type Settings, value } from '../input/settings.ts'
 import { duration, type HostPort, oneOf, roundTripTime, secretPath } from '../input/value-parsers.ts'
+import { islandSecretFile } from './island-secret.ts'
 
 /** `--round-trip` of every command that listens or connects. */
 export const roundTrip = value(
@@ -31,11 +32,14 @@ export function countdown(ms: number): () => number {
 }
 
 /** `--secret-file` of every command that listens or connects. */
-export const secretFile: Setting<string | null> = value<string | null>(
-  'a file with the main secret; a client may have the secret of a service instead',
-  secretPath,
-  { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
-)
+export const secretFile: Setting<string | null> = {
+  ...value<string | null>(
+    'a file with the main secret; a client may have the secret of a service instead',
+    secretPath,
+    { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
+  ),
+  otherwise: islandSecretFile,
+}
 
 export const acceptSecrets = value<string | null>(
   'a folder with more secrets that are accepted, one in each file, while the main secret is being changed',

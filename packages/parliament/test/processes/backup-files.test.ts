@@ -2,6 +2,7 @@ import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSyn
 import { basename } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
+import { encodeEnvelope } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { backupOf, LEASED } from '../../../../testing/god/backups.ts'
 import { onTerminal, Terminal } from './terminal.ts'
@@ -101,6 +102,60 @@ test('--keep deletes only earlier backups of its own parliament, and only after 
   expect(await terminal.run(['restore', `kept/${second}`, '--dir', 'from-kept'])).toMatchObject({ code: 0 })
   for (const to of [[], ['--to', 'kept/notes.txt'], ['--to', 'not/mounted']])
     expect(await terminal.run(['backup', '--keep', '2', ...to])).toMatchObject({ code: 2, stdout: '' })
+})
+
+test('a trial has a secret of its own, its suggested commands work, and its backup replaces only a related one', async () => {
+  const terms = { read: [], write: ['billing/'], rate: null, bandwidth: null, salts: ['ab'.repeat(32)] }
+  const decrees = [
+    encodeEnvelope({ kind: 'raise', level: 10 }),
+    encodeEnvelope({ kind: 'account', after: 0, name: 'billing', terms }),
+  ]
+  const old = gzipSync(backupOf({ level: 10 }, decrees))
+  writeFileSync(terminal.path('nightly.gz'), old)
+  const { stdout } = await terminal.run([
+    'restore',
+    'nightly.gz',
+    '--dir',
+    'trial',
+    '--new-secrets',
+    '--priests',
+    'ada',
+  ])
+  expect(stdout).toMatch(/trial\/island\.secret.*--no-secret/)
+  expect(statSync(terminal.path('trial/island.secret')).mode & 0o777).toBe(0o600)
+  const up = terminal.start(['up', '--dir', 'trial', '--port', '0'])
+  await up.line('is ready')
+  const suggested = [...stdout.matchAll(/"parliament ((?:url|account) [^"]*)"/g)].map(([, line]) => line)
+  expect(suggested).toHaveLength(3)
+  for (const line of [...suggested, 'status --dir trial', 'token --dir trial'])
+    expect(await terminal.run(line.replace('NAME', 'billing').split(' '))).toMatchObject({ code: 0 })
+  const [{ url }] = JSON.parse(readFileSync(terminal.path('trial/island.json'), 'utf8')).priests
+  expect((await fetch(`${url.replace('ws', 'http')}/v1/keys/a`)).status).toBe(401)
+  writeFileSync(terminal.path('other.secret'), 'the secret of another parliament')
+  const wrong = await terminal.run(['list', '--dir', 'trial', '--secret-file', 'other.secret', '--json'])
+  expect(wrong.stdout).toContain('WRONG_SECRET')
+  // Other addresses get no secret of the folder.
+  const elsewhere = await terminal.run(['list', '--at', url, '--json'], { env: { PARLIAMENT_DIR: 'trial' } })
+  expect(elsewhere.stdout).toContain('WRONG_SECRET')
+
+  const unrelated = await terminal.run(['backup', '--to', 'nightly.gz'])
+  expect(unrelated).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/nightly.gz was not changed.*not restored/),
+  })
+  expect(readFileSync(terminal.path('nightly.gz')).equals(old)).toBe(true)
+  for (const _ of ['that of its predecessor', 'its own'])
+    expect(await terminal.run(['backup', '--to', 'nightly.gz', '--dir', 'trial'])).toMatchObject({ code: 0 })
+  expect(await terminal.run(['down', '--dir', 'trial'])).toMatchObject({ code: 0 })
+  await up.ended
+
+  const secretAfter = async (dir: string, ...words: string[]) => {
+    expect(await terminal.run([...words, '--dir', dir, '--new-secrets'])).toMatchObject({ code: 0 })
+    return readdirSync(terminal.path(dir)).includes('island.secret')
+  }
+  expect(await secretAfter('open', 'restore', 'nightly.gz', '--no-secret')).toBe(false)
+  expect(await secretAfter('still-open', 'refound', 'open/ada')).toBe(false)
+  expect(await secretAfter('closed', 'refound', 'trial/ada', '--secret-file', 'trial/island.secret')).toBe(true)
 })
 
 test('a restore onto a disk that fills leaves nothing', async () => {

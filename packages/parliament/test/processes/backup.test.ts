@@ -87,7 +87,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
   expect(await told(watch)).toMatchObject({ kind: 'change', changes: [{ value: 'lost' }] })
   await run('down', '--dir', island.dir)
 
-  const { code, said } = await run('restore', file, '--dir', restored.dir)
+  const { code, said } = await run('restore', file, '--dir', restored.dir, '--no-secret')
   expect({ code, said }).toMatchObject({
     code: 0,
     said: [{ priests: ['alpha', 'beta', 'gamma'], from: { parliament } }],

@@ -86,7 +86,7 @@ test.each([STORES[0], STORES[6]])('%s: %s after refound', async (archive, name) 
 
 test.each([STORES[2], STORES[8]])('%s: a backup of %s', async (archive, name) => {
   const { path, expected } = unpacked(archive, `${name}.backup`)
-  expect(await run('restore', path, '--dir', island.dir)).toMatchObject({ code: 0 })
+  expect(await run('restore', path, '--dir', island.dir, '--no-secret')).toMatchObject({ code: 0 })
   await withoutGamma([], () => expectKeys(expected.keys))
 })
 

@@ -65,7 +65,9 @@ test('its state is restored from a backup, and founded again from the ledgers th
   citizen.close()
   const file = join(island.folder, 'bank.backup')
   writeFileSync(file, Buffer.concat(parts))
-  expect(await run('restore', file, '--dir', restored.dir, '--priests', 'alpha')).toMatchObject({ code: 0 })
+  expect(await run('restore', file, '--dir', restored.dir, '--priests', 'alpha', '--no-secret')).toMatchObject({
+    code: 0,
+  })
   await restored.start(...LAW)
   expect(await balance(restored.urlOf('alpha'))).toBe(before)
 

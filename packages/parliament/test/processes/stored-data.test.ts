@@ -76,7 +76,9 @@ test.each([{ release: '1718b970', level: 2 }, ...SINCE_BACKUPS])(
 test.each(SINCE_BACKUPS)('a backup of $release is restored', async ({ release, level }) => {
   const [file, holders] = [`level-${level}.backup`, level === 3 ? 1 : 2]
   unpack(`${release}-data.tar.gz`, folder)
-  expect(await run('restore', join(folder, file), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
+  expect(
+    await run('restore', join(folder, file), '--dir', island.dir, '--priests', 'alpha', '--no-secret'),
+  ).toMatchObject({
     code: 0,
     said: [{ leases: { count: { holders, keys: 1 } } }],
   })
@@ -131,7 +133,9 @@ async function expectBalances(release: string, name: string, law: string): Promi
   unpack(`${release}-data.tar.gz`, folder)
   if (!name.endsWith('.backup')) renameSync(join(folder, name), island.dir)
   else
-    expect(await run('restore', join(folder, name), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
+    expect(
+      await run('restore', join(folder, name), '--dir', island.dir, '--priests', 'alpha', '--no-secret'),
+    ).toMatchObject({
       code: 0,
     })
   await island.start(...lawIn(law))
