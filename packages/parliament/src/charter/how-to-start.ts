@@ -27,8 +27,8 @@ export function howToStart(
   if (isCompose) return `${numbers} Nothing has changed yet: go on with docs/operations/COMPOSE.md#put-it-in-place.`
   return [
     `${numbers}${ownerAdvice(dir)}`,
-    `To replace the old parliament, stop all its priests, and copy ${dir} to each machine.`,
-    'Then run this on each, with the same --host and --dir as "serve" has there:',
+    'If it is to replace the old parliament, stop all priests of that one. For a staging copy with a charter of its own, stop nothing.',
+    `Copy ${dir} to each machine of the charter, and run this there, with the same --host and --dir as "serve" has:`,
     `  ${commandLine('adopt', [dir], { charter: charter.dir })}`,
     `When all have done so, start the priests as usual${lawFlag && `, with${lawFlag}`}, and do not run "found".`,
     'docs/operations/COMPOSE.md has these lines for Compose, and docs/operations/BACKUP.md for systemd and Kubernetes.',
@@ -43,7 +43,7 @@ export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Char
   const [now, before] = [priests, oldPriests].map((names) => names.toSorted().join(', '))
   if (charter !== null && now !== before)
     warn(
-      `the old parliament had the priests ${before}, but these folders are for ${now}, whom the charter names. If those are not today's machines, correct the names and addresses in ${charter.files.config} on each machine, delete the new folders, and run this again`,
+      `the old parliament had the priests ${before}, but these folders are for ${now}, whom the charter names. If those are not today's machines, correct ${charter.files.config} on each machine with "parliament founders", delete the new folders, and run this again`,
     )
 }
 

@@ -1,5 +1,5 @@
-import type { CallOptions, Citizen } from '@paxon/citizen'
-import { jsonLine } from '@paxon/law'
+import { type CallOptions, Citizen } from '@paxon/citizen'
+import { BACKUP_DATE_LEVEL, jsonLine } from '@paxon/law'
 import { BackupCheck, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError, sizeText } from '@paxon/wire'
 import { command } from '../define-command.ts'
@@ -7,7 +7,7 @@ import { orNull, type Settings, value } from '../input/settings.ts'
 import { keyTtl, path, wholeNumber } from '../input/value-parsers.ts'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.ts'
 import { writeBackupFile } from '../output/backup-target.ts'
-import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.ts'
+import { EXIT, printNote, printPieces, warn } from '../output/print-and-exit-codes.ts'
 import { Progress } from '../output/progress.ts'
 import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.ts'
 
@@ -80,13 +80,27 @@ export const backup = command({
         const { parliament } = check.head ?? check.finish()
         added = await addBackup({ folder: file, keep, parliament }, startingWith(first.value, pieces))
       }
-      return { ...check.finish(), added }
+      const made = check.finish()
+      // What becomes of the bytes on stdout is unknown, so they must not keep the alert for an old backup quiet.
+      if (file !== null) await report(citizen, signal)
+      return { ...made, added }
     })
     const line = `backed up parliament ${parliament} as of decree ${decree}, ${bytes} bytes, digest ${digest}${added ? `, to ${added}` : ''}`
     process.stderr.write(`${json ? jsonLine({ parliament, decree, bytes, digest, file: added }) : line}\n`)
     return EXIT.DONE
   },
 })
+
+/** Tells the priests that a backup is on disk. The file is good even if that fails, so a failure only warns. */
+async function report(citizen: Citizen, signal: AbortSignal): Promise<void> {
+  try {
+    const { level = 0 } = await citizen.status({ signal })
+    if (level >= BACKUP_DATE_LEVEL) await Citizen.reportBackup(citizen, { signal })
+  } catch (error) {
+    if (!(error instanceof ParliamentError)) throw error
+    warn(`the backup is complete, but the priests' metrics may not show it, since its report failed: ${error.message}`)
+  }
+}
 
 async function* startingWith(first: Uint8Array | undefined, rest: AsyncIterable<Uint8Array>) {
   if (first !== undefined) yield first

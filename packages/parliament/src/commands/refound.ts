@@ -1,3 +1,4 @@
+import { basename, resolve } from 'node:path'
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.ts'
@@ -78,7 +79,9 @@ export const refound = command({
         howToStart(refounded, dir, values.law, charter, values.compose),
       ].join('\n'),
     )
-    warnOfOtherRoll(refounded, charter)
+    // A charter that names only priests whose folders are at hand, as at a second site, is not an outdated one.
+    const survivors = all.map((folder) => basename(resolve(folder)))
+    if (!refounded.priests.every((name) => survivors.includes(name))) warnOfOtherRoll(refounded, charter)
     return EXIT.DONE
   },
 })
