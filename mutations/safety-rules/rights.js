@@ -122,7 +122,7 @@ export const RIGHTS = [
       'else if (now !== rights) citizen',
       'else if (false) citizen',
     ],
-    also: [['packages/messenger/src/secret/keyring.ts', 'if (!after.has(identity)) accepted.revoke()', ';']],
+    also: [['packages/messenger/src/secret/account-secrets.ts', 'for (const secret of revoked) secret.revoke()', '']],
     test: [ACCOUNTS_TEST, 'a watch gets no later change when its priest'],
   },
   {

@@ -23,7 +23,13 @@ export const RENEWED_MAX = 1_000
 /** The smallest memory limit: with less, hardly a value would fit. */
 export const MEMORY_MAX_LEAST = 1024 * 1024
 /** The most prefixes that may have a memory limit of their own. */
-export const PREFIX_LIMITS_MAX = 64
+export const PREFIX_LIMITS_MAX = 4_096
+/** The same below feature level 11. So many prefixes may have any length. */
+export const FEW_PREFIX_LIMITS_MAX = 64
+/** The maximum total size of more prefixes than that, as JSON. All of them must fit into one status. */
+export const LIMITED_PREFIXES_BYTES_MAX = 256 * 1024
+/** The most quotas in a short list, such as a routine status or the entry of one account. It has the fullest ones. */
+export const QUOTAS_LISTED_MAX = 64
 
 /**
  * The default memory limit of a parliament founded at feature level 2 or above. If V8's heap filled up, every priest

@@ -1,10 +1,11 @@
-import { type KeyValueLaw, LIVE_LEVEL } from '@paxon/law'
+import { LIVE_LEVEL } from '@paxon/law'
 import { ballotJson, type LegislatorCore, legislatorText, type Name } from '@paxon/synod'
 import { type PriestStatus, RELEASE } from '@paxon/wire'
 import type { Environment } from './environment.ts'
 import { belowLiveLevel } from './law/level-refusal.ts'
 import { explained } from './law/verdict.ts'
 import type { Member } from './member.ts'
+import { storeOf } from './store/store-status.ts'
 
 export interface StatusFacts {
   readonly name: Name
@@ -80,12 +81,6 @@ function ballotFactsOf(core: LegislatorCore): Pick<PriestStatus, 'promised' | 'q
     ...(presides && last && { lastPassed: { decree: last.number, voters: last.voters.map(legislatorText) } }),
   }
 }
-
-const storeOf = ({ use, prefixUse: prefixes, recordBudgets: records }: KeyValueLaw) => ({
-  ...use,
-  ...(prefixes.length > 0 && { prefixes }),
-  ...(records.length > 0 && { records }),
-})
 
 function seatsOf({ core: { roll }, attendance }: Member): NonNullable<PriestStatus['seats']> {
   const { absent } = attendance.rollCall

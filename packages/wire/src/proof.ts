@@ -14,7 +14,9 @@ const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * byte
 export const NONCE_BYTES = 16
 const nonceSchema = hex(NONCE_BYTES)
 const challengeSchema = () => object({ type: z.literal('challenge'), nonce: nonceSchema })
-const proofSchema = () => object({ type: z.literal('proof'), mac: hex(32) })
+export const TAG_BYTES = 16
+/** A dialler adds the `tag` of its secret, so that the listener need not try every secret that it accepts. */
+const proofSchema = () => object({ type: z.literal('proof'), mac: hex(32), tag: hex(TAG_BYTES).optional() })
 
 export type ProofMessage = z.infer<ReturnType<typeof messageSchema>>
 const messageSchema = onFirstUse(() => z.discriminatedUnion('type', [challengeSchema(), proofSchema()]))
@@ -47,6 +49,9 @@ export function decodeProofMessage(frame: Uint8Array): ProofMessage {
  * endpoints.
  */
 export const doorKeyText = (door: string): Uint8Array => utf8(`${SUBPROTOCOL} key of door ${door}`)
+
+/** Returns the bytes whose HMAC under a secret begins with its tag. They never equal a `doorKeyText`. */
+export const secretTagText = (): Uint8Array => utf8(`${SUBPROTOCOL} tag of secret`)
 
 /** Returns the bytes whose HMAC under the main secret is an account's secret. They never equal a `doorKeyText`. */
 export const accountSecretText = (name: string, salt: string): Uint8Array =>

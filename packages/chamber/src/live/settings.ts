@@ -32,6 +32,8 @@ export function changesBetween(before: Settings, now: Settings): string[] {
       !seat && removed(name),
     ]),
     ...compared(quotas(before), quotas(now), (name, old, quota) => {
+      // A status that has only the fullest quotas does not show whether one was added or removed.
+      if ((!old && before.store?.morePrefixes) || (!quota && now.store?.morePrefixes)) return []
       const bytes = quota?.limitBytes ?? null
       return [
         bytes !== (old?.limitBytes ?? null) &&

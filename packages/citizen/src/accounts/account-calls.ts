@@ -1,14 +1,20 @@
 import {
   ACCOUNTS_MAX,
+  type AccountPage,
   type AccountRights,
-  Accounts as AccountTable,
+  type AccountsQuestion,
   type AccountTerms,
+  type AccountTotals,
+  ALL_ACCOUNTS_BYTES_MAX,
   accountChangeText,
+  decodeAccountPage,
   isOwner,
   lostPrefixes,
+  MANY_TEAMS_LEVEL,
   narrows,
   objectionToRights,
-  reachesInto,
+  prefixBytesOf,
+  quotaFinder,
   SALT_BYTES,
   type Account as Stored,
 } from '@paxon/law'
@@ -20,11 +26,12 @@ import {
   checkMs,
   clientLabel,
   definedOf,
+  type ListedClient,
   nameValue,
   nearestName,
   type OptionNames,
   ParliamentError,
-  textOf,
+  sizeText,
   writeUrl,
 } from '@paxon/wire'
 import type { RollReply } from '../calls/call.ts'
@@ -67,8 +74,11 @@ type Limits = Pick<Account, 'rate' | 'bandwidth'>
  * authenticates for the page. They also do not ask the priests for their clients, because the page does that itself.
  */
 export const accountLimitsOf = (parts: Parts) => ({
-  read: (): Promise<(Account & Pick<Stored, 'changedAt'>)[]> =>
-    parts.end.admit(() => new AccountCall(parts, undefined).all()),
+  /** Reads all accounts. Returns `before` if none has changed since that read. */
+  read: (before?: ReadAccounts | null): Promise<ReadAccounts> =>
+    parts.end.admit(() => new AccountCall(parts, undefined).all(before)),
+  /** @throws ParliamentError BAD_REQUEST if there is no such account */
+  one: (name: string): Promise<Account> => parts.end.admit(() => new AccountCall(parts, undefined).one(name)),
   /**
    * Replaces an account's limits. `shown` is the account as the user saw it.
    * @throws ParliamentError BAD_REQUEST if the current limits differ from those in `shown`
@@ -86,10 +96,17 @@ function mainSecretOf(parts: Parts): Secret {
   return parts.secret
 }
 
-/** The account table as of `decree`, read from the president. */
+export interface ReadAccounts {
+  readonly accounts: readonly (Account & Pick<Stored, 'changedAt'>)[]
+  /** The last decree that had changed any account when the read began. */
+  readonly changedAt: number
+}
+
+/** One account as of `decree`, read from the president. */
 interface Read {
   readonly decree: number
-  readonly table: AccountTable
+  readonly stored: Stored | undefined
+  readonly totals: AccountTotals
 }
 
 /** One call of the accounts API. It may send the president several requests within one deadline. */
@@ -112,14 +129,9 @@ class AccountCall {
 
   async add(name: string, settings: Partial<AccountRights>) {
     const terms = { ...valid({ ...NO_RIGHTS, ...settings }), salts: [this.#parts.randomHex(SALT_BYTES)] }
-    const { decree } = await this.#change(name, (table) => {
-      if (table.named(name) !== undefined)
-        throw badRequest(`There is an account ${name} already: "parliament account url ${name}" prints its URL again.`)
-      if (table.all.length >= ACCOUNTS_MAX)
-        throw badRequest(
-          `A parliament can have at most ${ACCOUNTS_MAX} accounts: remove one, or let services share one.`,
-        )
-      return terms
+    const { decree } = await this.#change(name, ({ stored }) => {
+      if (stored === undefined) return terms
+      throw badRequest(`There is an account ${name} already: "parliament account url ${name}" prints its URL again.`)
     })
     return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)) }
   }
@@ -127,18 +139,18 @@ class AccountCall {
   async set(name: string, settings: Partial<AccountRights>) {
     if (Object.keys(settings).length === 0)
       throw badRequest('Nothing would change: give read, write, rate or bandwidth.')
-    const { decree, terms, before } = await this.#change(name, (table) =>
-      valid({ ...termsIn(table, name), ...settings }),
+    const { decree, terms, before } = await this.#change(name, async (read) =>
+      valid({ ...(await this.#termsIn(read, name)), ...settings }),
     )
-    const old = termsIn(before, name)
+    const old = await this.#termsIn(before, name)
     const changed = await this.#changed(decree, name, terms)
     return { ...changed, isNarrowed: narrows(old, terms), lost: lostPrefixes(old, terms) }
   }
 
   async rotate(name: string) {
     const salt = this.#parts.randomHex(SALT_BYTES)
-    const { decree, terms } = await this.#change(name, (table) => {
-      const old = termsIn(table, name)
+    const { decree, terms } = await this.#change(name, async (read) => {
+      const old = await this.#termsIn(read, name)
       return { ...old, salts: [...old.salts, salt].slice(0, 2) }
     })
     const wasRotating = !terms.salts.includes(salt)
@@ -153,12 +165,12 @@ class AccountCall {
     if (unusedForMs !== undefined && force)
       throw badRequest('force ends the older secret without the check of unusedForMs: give only one of them.')
     let asked: Survey | undefined
-    const { decree, terms } = await this.#change(name, async (table) => {
-      const { salts, ...rights } = termsIn(table, name)
+    const { decree, terms } = await this.#change(name, async (read) => {
+      const { salts, ...rights } = await this.#termsIn(read, name)
       if (salts.length === 1)
         throw badRequest(`The account ${name} has only one secret, so there is no rotation to finish.`)
       if (!force) {
-        asked = await this.#survey({ only: 'older secrets' }, table.named(name)?.changedAt)
+        asked = await this.#survey({ only: 'older secrets' }, read.stored?.changedAt)
         refuseIfConnected(name, asked)
         if (unusedForMs === undefined) refuseIfBlind(name, asked)
         else refuseUnlessUnused(name, asked, unusedForMs)
@@ -169,37 +181,49 @@ class AccountCall {
   }
 
   async remove(name: string) {
-    const { decree, before } = await this.#change(name, (table) => {
-      // Do not use `termsIn` here, since its error suggests a similar name. A user who runs a removal twice might
+    const { decree, before } = await this.#change(name, ({ stored }) => {
+      // Do not use `#termsIn` here, since its error suggests a similar name. A user who runs a removal twice might
       // follow that suggestion, and remove the wrong account.
-      if (table.named(name) !== undefined) return null
+      if (stored !== undefined) return null
       throw badRequest(`There is no account ${name}, so none was removed: "parliament account list" shows them all.`)
     })
-    return await this.#changed(decree, name, termsIn(before, name))
+    return await this.#changed(decree, name, await this.#termsIn(before, name))
   }
 
   async list() {
-    const { decree, table } = await this.#read()
-    const asked = await this.#survey({ only: 'accounts' }, Math.max(0, ...table.all.map(({ changedAt }) => changedAt)))
-    const accounts = table.all.map(({ name, write, secrets }) => ({
-      ...shown(name, termsIn(table, name)),
-      entryAt: asked.entryAt(name),
-      clients: clientsOf(name, asked),
-      olderSecretUses: usesOf(name, asked),
-      olderSecretUnusedMs: secrets.length > 1 ? (doubtsAbout(name, asked)[0]?.ms ?? null) : null,
-      quotas: (asked.store?.prefixes ?? []).filter(({ prefix }) => reachesInto({ write }, prefix)),
-    }))
+    const { decree, all } = await this.#readAll()
+    const asked = await this.#survey({ only: 'accounts' }, Math.max(0, ...all.map(({ changedAt }) => changedAt)))
+    const [clients, quotasOf] = [clientsByAccount(asked), quotaFinder(asked.store?.prefixes ?? [])]
+    const accounts = all.map((account) => {
+      const { name, write, secrets } = account
+      return {
+        ...shown(name, termsOf(account)),
+        entryAt: asked.entryAt(name),
+        clients: clientsOf(clients.get(name)),
+        olderSecretUses: usesOf(name, asked),
+        olderSecretUnusedMs: secrets.length > 1 ? (doubtsAbout(name, asked)[0]?.ms ?? null) : null,
+        quotas: quotasOf(write),
+      }
+    })
     return { decree, accounts, unanswered: asked.unanswered }
   }
 
-  async all() {
-    const { table } = await this.#read()
-    return table.all.map((account) => ({ ...shown(account.name, termsOf(account)), changedAt: account.changedAt }))
+  async all(before: ReadAccounts | null = null): Promise<ReadAccounts> {
+    if (before !== null && (await this.#read('')).totals.changedAt === before.changedAt) return before
+    const { all, changedAt } = await this.#readAll()
+    return {
+      accounts: all.map((each) => ({ ...shown(each.name, termsOf(each)), changedAt: each.changedAt })),
+      changedAt,
+    }
+  }
+
+  async one(name: string) {
+    return shown(name, await this.#termsIn(await this.#read(name), name))
   }
 
   async replaceLimits(seen: Account, { rate, bandwidth }: Limits) {
-    const { decree } = await this.#change(seen.name, (table) => {
-      const terms = termsIn(table, seen.name)
+    const { decree } = await this.#change(seen.name, async (read) => {
+      const terms = await this.#termsIn(read, seen.name)
       if (terms.rate !== seen.rate || terms.bandwidth !== seen.bandwidth)
         throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
       return valid({ ...terms, rate, bandwidth })
@@ -208,36 +232,66 @@ class AccountCall {
   }
 
   async access(name: string) {
-    return await this.#access(name, termsIn((await this.#read()).table, name))
+    return await this.#access(name, await this.#termsIn(await this.#read(name), name))
   }
 
   /**
-   * Changes one account: reads the table, lets `choose` compute the account's new settings, and proposes them. If
-   * somebody else has changed the accounts in between, it starts again.
+   * Changes one account: reads it, lets `choose` compute the account's new settings, and proposes them. If
+   * somebody else has changed it in between, it starts again.
    *
    * It does not start again if an answer was lost. Our change may then have passed, and repeating it could undo a later
    * one.
    */
-  async #change<T extends AccountTerms | null>(name: string, choose: (table: AccountTable) => T | Promise<T>) {
+  async #change<T extends AccountTerms | null>(name: string, choose: (read: Read) => T | Promise<T>) {
     for (;;) {
-      const { decree: after, table: before } = await this.#read()
+      const before = await this.#read(name)
       const terms = await choose(before)
-      const { decree, body, isRepeated } = await this.#ask(accountChangeText({ kind: 'account', after, name, terms }))
+      refuseUnlessRoom(before, terms)
+      const change = accountChangeText({ kind: 'account', after: before.decree, name, terms })
+      const { decree, body, isRepeated } = await this.#ask({ change })
       if (body.length > 0) return { decree, terms, before }
       if (!isRepeated) continue
-      const now = await this.#read().catch(mayHavePassed)
-      const stored = now.table.named(name)
+      const now = await this.#read(name).catch(mayHavePassed)
+      const { stored } = now
       if (sameTerms(stored === undefined ? null : termsOf(stored), terms)) return { decree: now.decree, terms, before }
       mayHavePassed(badRequest('Somebody else has changed the accounts meanwhile.'))
     }
   }
 
-  async #read(): Promise<Read> {
-    const { decree, body } = await this.#ask(undefined)
-    return { decree, table: AccountTable.fromJson(JSON.parse(textOf(body))) }
+  async #read(name: string): Promise<Read> {
+    const { decree, accounts, totals } = await this.#page({ name })
+    return { decree, stored: accounts.find((account) => account.name === name), totals }
   }
 
-  async #ask(change: string | undefined): Promise<RollReply> {
+  /** Reads all pages. `decree` and `changedAt` are those of the first page, and later pages may be newer. */
+  async #readAll() {
+    const first = await this.#page({ from: '' })
+    const pages = [first.accounts]
+    for (let from = first.next; from !== null;) {
+      const { accounts, next } = await this.#page({ from })
+      pages.push(accounts)
+      from = next
+    }
+    return { decree: first.decree, changedAt: first.totals.changedAt, all: pages.flat() }
+  }
+
+  async #page(question: AccountsQuestion): Promise<AccountPage & { readonly decree: number }> {
+    const { decree, body } = await this.#ask(question)
+    return { decree, ...decodeAccountPage(body) }
+  }
+
+  /**
+   * Returns an account's rights, its limits, and the salts of its secrets.
+   * @throws ParliamentError BAD_REQUEST for an unknown name, so that a typo cannot look like success
+   */
+  async #termsIn({ stored }: Read, name: string): Promise<AccountTerms> {
+    if (stored !== undefined) return termsOf(stored)
+    const names = (await this.#readAll()).all.map((account) => account.name).filter((each) => each !== name)
+    const meant = names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? nearestName(name, names)
+    throw badRequest(`There is no account ${name}${meant === null ? '.' : `: did you mean ${meant}?`}`)
+  }
+
+  async #ask(request: AccountsQuestion | { readonly change: string }): Promise<RollReply> {
     const { calls, search } = this.#parts
     const limits = {
       signal: this.#options?.signal,
@@ -245,7 +299,7 @@ class AccountCall {
       wholeMs: this.#deadlineMs,
       premises: this.#premises,
     }
-    const reply = await calls.govern({ type: 'accounts', ...definedOf({ change }) }, limits)
+    const reply = await calls.govern({ type: 'accounts', ...request }, limits)
     this.#priests = new Map(Object.entries(reply.priests).map(([name, url]) => [name, search.book.dialledAs(url)]))
     return reply
   }
@@ -257,7 +311,14 @@ class AccountCall {
   async #survey(clients: ClientsQuestion, atLeast = 0): Promise<Survey> {
     const { search } = this.#parts
     const begunAt = search.clock.now()
-    const asked = await survey(search, { priests: this.#priests, clients, atLeast, signal: this.#options?.signal })
+    const quotas = clients.only === 'accounts'
+    const asked = await survey(search, {
+      priests: this.#priests,
+      clients,
+      quotas,
+      atLeast,
+      signal: this.#options?.signal,
+    })
     this.#deadlineAt += search.clock.now() - begunAt
     return asked
   }
@@ -299,16 +360,18 @@ function valid<T extends AccountRights>(rights: T): T {
   return rights
 }
 
-/**
- * Returns an account's rights, its limits, and the salts of its secrets.
- * @throws ParliamentError BAD_REQUEST for an unknown name, so that a typo cannot look like success
- */
-function termsIn(table: AccountTable, name: string): AccountTerms {
-  const stored = table.named(name)
-  if (stored !== undefined) return termsOf(stored)
-  const names = table.all.map((account) => account.name)
-  const meant = names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? nearestName(name, names)
-  throw badRequest(`There is no account ${name}${meant === null ? '.' : `: did you mean ${meant}?`}`)
+/** @throws ParliamentError BAD_REQUEST if the law would refuse `terms` for the number or the size of all accounts */
+function refuseUnlessRoom({ stored, totals: { count, most, bytes } }: Read, terms: AccountTerms | null): void {
+  if (stored === undefined && count >= most)
+    throw badRequest(
+      most < ACCOUNTS_MAX
+        ? `A parliament can have at most ${most} accounts below feature level ${MANY_TEAMS_LEVEL}: upgrade all priests, and run them without --hold-level.`
+        : `A parliament can have at most ${most} accounts: remove one, or let services share one.`,
+    )
+  if (bytes - prefixBytesOf(stored) + prefixBytesOf(terms) > ALL_ACCOUNTS_BYTES_MAX)
+    throw badRequest(
+      `The prefixes of all accounts may have ${sizeText(ALL_ACCOUNTS_BYTES_MAX)} together: give accounts fewer or shorter prefixes, or remove one.`,
+    )
 }
 
 const termsOf = ({ read, write, rate, bandwidth, secrets }: Stored): AccountTerms => ({
@@ -333,15 +396,15 @@ const shown = (name: string, { read, write, rate, bandwidth, salts }: AccountTer
   isRotating: salts.length > 1,
 })
 
-const clientsOf = (name: string, { clients }: Survey) =>
-  clients
-    .filter(({ entry, isAccount }) => entry === name && isAccount)
-    .map((client) => ({
-      label: clientLabel({ ...client, entry: null }),
-      priests: client.priests,
-      olderSecret: client.olderSecret === true,
-      otherMainSecret: client.otherMainSecret === true,
-    }))
+const clientsByAccount = ({ clients }: Survey) => Map.groupBy(clients, ({ entry, isAccount }) => isAccount && entry)
+
+const clientsOf = (clients: readonly ListedClient[] = []) =>
+  clients.map((client) => ({
+    label: clientLabel({ ...client, entry: null }),
+    priests: client.priests,
+    olderSecret: client.olderSecret === true,
+    otherMainSecret: client.otherMainSecret === true,
+  }))
 
 const BY_FORCE = 'finish with --force (in the library, `force: true`)'
 
@@ -351,7 +414,7 @@ function firstFew(texts: readonly string[], separator: string): string {
 }
 
 function refuseIfConnected(name: string, asked: Survey): void {
-  const users = clientsOf(name, asked).map(({ label }) => label)
+  const users = clientsOf(clientsByAccount(asked).get(name)).map(({ label }) => label)
   if (users.length > 0)
     throw badRequest(
       `The older secret of ${name} is still used by ${firstFew(users, ', ')}. Give them the new URL, or ${BY_FORCE}.`,

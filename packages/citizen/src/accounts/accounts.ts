@@ -94,7 +94,7 @@ export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> 
   readonly olderSecretUses?: readonly AccountUse[]
   /** How long the older secret has been unused, ms. Null if there is no rotation, or if some priest cannot tell. */
   readonly olderSecretUnusedMs?: number | null
-  /** The memory-limited prefixes that the account may write to. */
+  /** The memory-limited prefixes that the account may write to. If there are over 64, the fullest. */
   readonly quotas?: readonly {
     readonly prefix: string
     readonly usedBytes: number
@@ -106,7 +106,7 @@ export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> 
   }[]
 }
 
-/** All accounts, as of one decree. */
+/** All accounts, as of `decree`. Over 64 are read in pages, so an account may be shown as of a later decree. */
 export interface AccountList extends Pick<AccountChanged, 'decree' | 'unanswered'> {
   /** The accounts, sorted by name. */
   readonly accounts: readonly ListedAccount[]
@@ -139,7 +139,7 @@ export interface FinishRotationOptions extends CallOptions {
  */
 export interface Accounts {
   /**
-   * Adds an account, whose URL works immediately. A parliament can have up to 64.
+   * Adds an account, whose URL works immediately. A parliament can have up to 4,096.
    * @throws ParliamentError `BAD_REQUEST` if the name is taken
    */
   add(name: string, settings: AccountSettings, options?: CallOptions): Promise<AccountChanged & AccountAccess>

@@ -7,9 +7,7 @@ import type { Survey } from './survey.ts'
 /** Returns the programs that have used the older secret, most recent first. */
 export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
   const all = [...rotations]
-    .flatMap(([priest, told]) =>
-      (told?.secrets.find((each) => each.account === account)?.uses ?? []).map((use) => ({ ...use, priest })),
-    )
+    .flatMap(([priest, told]) => (told?.secrets.get(account)?.uses ?? []).map((use) => ({ ...use, priest })))
     .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
   const priests = new Map<string, Set<string>>()
   for (const use of all) priests.set(programOf(use), (priests.get(programOf(use)) ?? new Set<string>()).add(use.priest))
@@ -43,7 +41,7 @@ export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   const absent = new Map<string, number>()
   for (const priest of asked.answered) {
     const told = asked.rotations.get(priest)
-    const ms = told?.secrets.find((each) => each.account === account)?.watchedMs
+    const ms = told?.secrets.get(account)?.watchedMs
     if (ms === undefined) doubts.push({ ms: null, why: `${priest} does not know this rotation` })
     else
       doubts.push({

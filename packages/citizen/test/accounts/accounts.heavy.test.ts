@@ -1,14 +1,5 @@
 import { type AccountSettings, askClients, Citizen, type CitizenOptions } from '@paxon/citizen'
-import {
-  ACCOUNTS_MAX,
-  defineLaw,
-  endBody,
-  getQuestion,
-  KeyValueLaw,
-  putBody,
-  renewQuestion,
-  unlockBody,
-} from '@paxon/law'
+import { defineLaw, endBody, getQuestion, KeyValueLaw, putBody, renewQuestion, unlockBody } from '@paxon/law'
 import { readUrl } from '@paxon/wire'
 import { failure, said, settled } from '../../../../testing/citizen/citizen.ts'
 import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.ts'
@@ -272,14 +263,14 @@ describe('changes', () => {
     expect(await failed(inProcess.accounts.add('shop', BILLING))).toEqual(said('USAGE', 'none', /addresses/))
   })
 
-  test('the largest accounts are added at the same time up to their limit, and listed', async () => {
+  test('the largest accounts are added at the same time up to their total budget, and listed in pages', async () => {
     await found()
     const viaFollower = island.as('shared', island.follower, { learn: true })
     const write = Array.from({ length: 16 }, (_, i) => `${i}`.padEnd(1_000, 'x'))
-    const adding = Array.from({ length: ACCOUNTS_MAX + 1 }, (_, i) => viaFollower.accounts.add(`team${i}`, { write }))
+    const adding = Array.from({ length: 131 }, (_, i) => viaFollower.accounts.add(`team${i}`, { write }))
     const refused = (await done(Promise.allSettled(adding))).filter(({ status }) => status === 'rejected')
-    expect(refused).toMatchObject([{ reason: { code: 'BAD_REQUEST', message: expect.stringContaining('64') } }])
-    expect((await done(viaFollower.accounts.list())).accounts).toHaveLength(ACCOUNTS_MAX)
+    expect(refused).toMatchObject([{ reason: { code: 'BAD_REQUEST', message: expect.stringContaining('2 MiB') } }])
+    expect((await done(viaFollower.accounts.list())).accounts).toHaveLength(130)
   })
 
   test('a change whose answer is lost is made once, and succeeds', async () => {

@@ -32,12 +32,14 @@ test('a full prefix refuses writes, the log warns, and only those who may read i
   ])
 })
 
-test('a 65th limit names its prefix, and a status with the 64 longest ones can be read', async () => {
+test('a limit beyond the budget names its prefix, and a status with the 64 longest ones can be read', async () => {
   island = await RightsIsland.with({})
   const owner = island.as('shared')
   const longest = Array.from({ length: 64 }, (_, i) => `${i}`.padEnd(1_024, '\0'))
   await settled(island, Promise.all(longest.map((prefix) => owner.limitPrefix(prefix, 1))))
-  expect(await failure(island, owner.limitPrefix('last/', 1))).toEqual(said('REFUSED_BY_LAW', 'none', / 64 .*"last\/"/))
+  expect(await failure(island, owner.limitPrefix('last/', 1))).toEqual(
+    said('REFUSED_BY_LAW', 'none', / 262144 bytes .*"last\/"/),
+  )
   const statuses = await settled(island, Promise.all([1, 2, 3, 4].map(() => owner.status())))
   expect(statuses.map(({ store }) => store?.prefixes?.length)).toEqual([64, 64, 64, 64])
 })

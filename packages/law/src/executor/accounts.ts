@@ -1,17 +1,24 @@
+import { encodeUtf8 } from '../encoding.ts'
+import { MANY_TEAMS_LEVEL } from '../feature-level.ts'
 import { KEY_BYTES_MAX } from '../limits.ts'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.ts'
+import { firstAtLeast } from '../sorted.ts'
 import { isOwner } from './owner.ts'
 
 // The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 
+/** The maximum number of accounts. */
+export const ACCOUNTS_MAX = 4_096
 /**
- * The maximum number of accounts. A connecting client does not name its account, so a priest must try the secrets of
- * them all.
+ * The same below feature level 11. It is also how many accounts serve a client that sends no tag with its proof, since
+ * a priest must try the secrets of them all.
  */
-export const ACCOUNTS_MAX = 64
+export const FEW_ACCOUNTS_MAX = 64
+/** The maximum total size of the prefixes of all accounts, as JSON. Every priest keeps them in memory. */
+export const ALL_ACCOUNTS_BYTES_MAX = 2 * 1024 * 1024
 /** The maximum number of prefixes in each list of an account, or of an entry of the rights file. */
 export const PREFIXES_MAX = 256
-/** The maximum total size of an account's prefixes, as JSON. All accounts must fit into one answer. */
+/** The maximum total size of an account's prefixes, as JSON. */
 export const ACCOUNT_BYTES_MAX = 16 * 1024
 /** The size of a salt: the random bytes from which an account's secret is derived. */
 export const SALT_BYTES = 32
@@ -40,6 +47,8 @@ export interface Account extends AccountRights {
   readonly name: string
   /** The number of the last decree that changed the account. */
   readonly changedAt: number
+  /** The number of the decree that added the account; 0 if that was below feature level 11. */
+  readonly addedAt: number
   /**
    * The secrets, older one first. Each request carries the `version` of the secret that it used. Narrowing the
    * account's rights assigns new versions, so requests authorised before are refused.
@@ -57,7 +66,14 @@ export interface AccountEnvelope {
   readonly terms: AccountTerms | null
 }
 
-/** An immutable set of all accounts as of one decree. */
+/** An account that differs between two sets. It has no `before` if it was added, and no `now` if it was removed. */
+export interface AccountChange {
+  readonly name: string
+  readonly before: Account | undefined
+  readonly now: Account | undefined
+}
+
+/** An immutable set of all accounts as of one decree. An account stays the same object until it changes. */
 export class Accounts {
   static readonly NONE = new Accounts([], 0, 0)
 
@@ -66,18 +82,63 @@ export class Accounts {
   /** The last secret version assigned; 0 if there never was an account. */
   readonly lastVersion: number
   /** The number of the last decree that removed an account. */
-  private readonly removedAt: number
-  private readonly byVersion: ReadonlyMap<number, Account>
+  readonly removedAt: number
+  /** The size of all prefixes, which {@link ALL_ACCOUNTS_BYTES_MAX} limits. */
+  readonly bytes: number
+  /** Built on first use, since most sets are replaced unread when many accounts change in a row. */
+  private versions: Map<number, Account> | undefined
 
-  private constructor(all: readonly Account[], lastVersion: number, removedAt: number) {
+  private constructor(
+    all: readonly Account[],
+    lastVersion: number,
+    removedAt: number,
+    bytes = all.reduce((sum, account) => sum + prefixBytesOf(account), 0),
+  ) {
     this.all = all
     this.lastVersion = lastVersion
     this.removedAt = removedAt
-    this.byVersion = new Map(all.flatMap((account) => account.secrets.map(({ version }) => [version, account])))
+    this.bytes = bytes
+  }
+
+  private get byVersion(): ReadonlyMap<number, Account> {
+    if (this.versions !== undefined) return this.versions
+    this.versions = new Map()
+    for (const account of this.all) for (const { version } of account.secrets) this.versions.set(version, account)
+    return this.versions
+  }
+
+  /** The first {@link FEW_ACCOUNTS_MAX} accounts to be added. An account stays among them until it is removed. */
+  get oldest(): readonly Account[] {
+    if (this.all.length <= FEW_ACCOUNTS_MAX) return this.all
+    const last = Float64Array.from(this.all, ({ addedAt }) => addedAt).sort()[FEW_ACCOUNTS_MAX - 1] ?? 0
+    return this.all.filter(({ addedAt }) => addedAt <= last)
   }
 
   named(name: string): Account | undefined {
-    return this.all.find((account) => account.name === name)
+    const account = this.all[this.placeOf(name)]
+    return account?.name === name ? account : undefined
+  }
+
+  /** Returns the index in `all` at which an account with this name is, or would be inserted. */
+  placeOf(name: string): number {
+    return firstAtLeast(this.all, name, (account) => account.name)
+  }
+
+  /** Returns the accounts that differ from those in `earlier`. */
+  changesSince(earlier: Accounts): AccountChange[] {
+    const changes: AccountChange[] = []
+    for (let [from, to] = [0, 0]; from < earlier.all.length || to < this.all.length;) {
+      let before = earlier.all[from]
+      let now = this.all[to]
+      if (before !== undefined && now !== undefined && before !== now) {
+        if (before.name < now.name) now = undefined
+        else if (now.name < before.name) before = undefined
+      }
+      if (before !== undefined) from++
+      if (now !== undefined) to++
+      if (before !== now) changes.push({ name: (now ?? before)?.name ?? '', before, now })
+    }
+    return changes
   }
 
   /** Returns the account with this secret version, or undefined if the version is revoked or not yet assigned. */
@@ -94,21 +155,23 @@ export class Accounts {
   }
 
   /**
-   * Returns the accounts after applying decree `number`. Returns null if the change is based on an outdated read,
-   * removes an unknown account, or would exceed `ACCOUNTS_MAX`.
+   * Returns the accounts after applying decree `number` at feature level `level`. Returns null if the change is based
+   * on an outdated read, removes an unknown account, or would exceed the number or the total size of accounts.
    */
-  changedBy(number: number, { after, name, terms }: AccountEnvelope): Accounts | null {
+  changedBy(number: number, { after, name, terms }: AccountEnvelope, level: number): Accounts | null {
     const before = this.named(name)
     if (after < (before?.changedAt ?? this.removedAt)) return null
-    const others = this.all.filter((account) => account !== before)
-    if (terms === null) return before === undefined ? null : new Accounts(others, this.lastVersion, number)
-    if (others.length >= ACCOUNTS_MAX) return null
+    const at = this.placeOf(name)
+    const bytes = this.bytes - prefixBytesOf(before) + prefixBytesOf(terms)
+    if (terms === null) return before ? new Accounts(this.all.toSpliced(at, 1), this.lastVersion, number, bytes) : null
+    if ((before === undefined && this.all.length >= accountsMaxAt(level)) || bytes > ALL_ACCOUNTS_BYTES_MAX) return null
     const { salts, ...rights } = terms
     const kept = before === undefined || narrows(before, rights) ? [] : before.secrets
     let { lastVersion } = this
     const secrets = salts.map((salt) => kept.find((old) => old.salt === salt) ?? { salt, version: ++lastVersion })
-    const all = [...others, { name, changedAt: number, ...rights, secrets }].sort((a, b) => (a.name < b.name ? -1 : 1))
-    return new Accounts(all, lastVersion, this.removedAt)
+    const addedAt = before?.addedAt ?? (level < MANY_TEAMS_LEVEL ? 0 : number)
+    const all = this.all.toSpliced(at, before ? 1 : 0, { name, changedAt: number, addedAt, ...rights, secrets })
+    return new Accounts(all, lastVersion, this.removedAt, bytes)
   }
 
   /** Returns the accounts with one new secret in place of those that each has, as of decree `number`. */
@@ -124,13 +187,7 @@ export class Accounts {
 
   /** Returns the form used in snapshots and answers. */
   toJSON(): unknown[] {
-    const rows = this.all.map(({ name, changedAt, secrets, ...rights }) => [
-      name,
-      changedAt,
-      secrets.map(({ version }) => version),
-      termsJson({ ...rights, salts: secrets.map(({ salt }) => salt) }),
-    ])
-    return [rows, this.lastVersion, this.removedAt]
+    return [this.all.map(accountRow), this.lastVersion, this.removedAt]
   }
 
   /** @throws RangeError */
@@ -140,6 +197,12 @@ export class Accounts {
     return new Accounts(rows.map(accountFrom), lastVersion, removedAt)
   }
 }
+
+export const accountsMaxAt = (level: number): number => (level < MANY_TEAMS_LEVEL ? FEW_ACCOUNTS_MAX : ACCOUNTS_MAX)
+
+/** The size of an account's prefixes as JSON; 0 without an account. */
+export const prefixBytesOf = (rights: Pick<AccountRights, 'read' | 'write'> | null | undefined): number =>
+  rights ? encodeUtf8(JSON.stringify([rights.read, rights.write])).length : 0
 
 /** Returns the prefixes of `before` that `after` does not fully cover, for reading and for writing. */
 export function lostPrefixes(before: AccountRights, after: AccountRights): Pick<AccountRights, 'read' | 'write'> {
@@ -211,17 +274,26 @@ function termsFrom(json: unknown): AccountTerms {
   return termsJson(fields as AccountTerms)
 }
 
-/** @throws RangeError */
-function accountFrom(row: unknown): Account {
-  const [name, changedAt, versions, terms] = itemsOf(row)
-  if (!isOwner(name) || !isVersion(changedAt)) throw malformed()
+/** Returns an account's form in snapshots and answers. Below feature level 11 it ends with the terms. */
+export const accountRow = ({ name, changedAt, addedAt, secrets, ...rights }: Account): unknown[] => [
+  name,
+  changedAt,
+  secrets.map(({ version }) => version),
+  termsJson({ ...rights, salts: secrets.map(({ salt }) => salt) }),
+  ...(addedAt === 0 ? [] : [addedAt]),
+]
+
+/** Parses what {@link accountRow} returns. @throws RangeError */
+export function accountFrom(row: unknown): Account {
+  const [name, changedAt, versions, terms, addedAt = 0] = itemsOf(row)
+  if (!isOwner(name) || !isVersion(changedAt) || !isWhole(addedAt)) throw malformed()
   const { salts, ...rights } = termsFrom(terms)
   const secrets = salts.map((salt, at) => {
     const version = itemsOf(versions)[at]
     if (!isVersion(version)) throw malformed()
     return { salt, version }
   })
-  return { name, changedAt, ...rights, secrets }
+  return { name, changedAt, addedAt, ...rights, secrets }
 }
 
 const itemsOf = (json: unknown): readonly unknown[] => (Array.isArray(json) ? json : [])

@@ -603,7 +603,7 @@ export class LawExecutor {
   }
 
   private changeAccount(number: number, envelope: AccountEnvelope): DecreeOutcome {
-    const accounts = this.accounts.changedBy(number, envelope)
+    const accounts = this.accounts.changedBy(number, envelope, this.featureLevel)
     if (accounts === null) return OUT_OF_TURN
     this.rollHistory.accounts = accounts
     if (envelope.terms === null && this.featureLevel >= DISOWNING_LEVEL) this.disown(number, envelope.name)

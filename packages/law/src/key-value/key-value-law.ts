@@ -47,7 +47,8 @@ import { spanOfRange } from './key-spans.ts'
 import { Leases, leaseBytes } from './leases.ts'
 import { type Moment, placeBytes } from './locks.ts'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.ts'
-import { PrefixLimits, type PrefixUse } from './prefix-limits.ts'
+import { PrefixLimits } from './prefix-limits.ts'
+import type { QuotaUse } from './quota-lists.ts'
 import { piecesOf } from './snapshot-lines.ts'
 import { StoreReader } from './store-reader.ts'
 
@@ -253,7 +254,7 @@ export class KeyValueLaw implements Law {
       case 'limitRecords':
         return this.records.limit(operation.bytes)
       case 'limitPrefix':
-        return this.prefixes.set(operation.prefix, operation.bytes, this.entries, leases)
+        return this.prefixes.set(operation, this.level, this.entries, leases)
       case 'lease': {
         const prefixes = writable ?? (operation.quota === undefined ? [] : [operation.quota])
         const refusal = this.refusalByLeaseQuota(asker, prefixes) ?? this.refusalForLeases(leaseBytes(asker))
@@ -489,7 +490,7 @@ export class KeyValueLaw implements Law {
     if (typeof ok === 'string') return ok
     const steps = ok ? then : otherwise
     const { units, bytes } = this
-    const { totals } = this.prefixes
+    this.prefixes.beginTransaction()
     const keys = this.entries.size
     const writtenBefore = this.written
     const written: Written[] = []
@@ -497,7 +498,7 @@ export class KeyValueLaw implements Law {
     const results = this.resultsOf(steps, now, attaches)
     const excess = () =>
       (this.entries.size > keys ? this.refusalForKeys(this.entries.size) : null) ??
-      this.prefixes.refusalSince(totals) ??
+      this.prefixes.refusalOfTransaction() ??
       this.refusalForSize(units, this.units - units, bytes, this.bytes - bytes)
     // A counter that exists may always count, or a full prefix would stop a rate limit at 9 or 99. It has at most 17
     // characters, so it exceeds a limit by little.
@@ -506,6 +507,7 @@ export class KeyValueLaw implements Law {
       this.entries.size === keys &&
       steps.every((step) => 'increment' in step || 'get' in step)
     const refusal = typeof results === 'string' ? results : onlyCounts ? null : excess()
+    this.prefixes.endTransaction()
     if (refusal !== null) this.undo(written)
     else writtenBefore?.push(...written)
     this.written = writtenBefore
@@ -832,15 +834,18 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
-  /**
-   * The memory use of each prefix that has a limit. `lockBytes` is absent if no locks count against the limit.
-   * `usedPercent` refers to the keys or the locks, whichever take more.
-   */
-  get prefixUse(): (Omit<PrefixUse, 'lockBytes'> & { readonly lockBytes?: number; readonly usedPercent: number })[] {
-    return this.prefixes.uses.map(({ lockBytes: counted, ...use }) => {
+  /** The memory use of each prefix that has a limit, sorted by prefix. */
+  get prefixUse(): QuotaUse[] {
+    return this.quotasWithin([''])
+  }
+
+  /** @internal The part of {@link prefixUse} whose prefixes begin with one of `starts`. */
+  quotasWithin(starts: readonly string[]): QuotaUse[] {
+    return this.prefixes.within(starts).map(({ prefix, usedBytes, lockBytes: counted, limitBytes }) => {
       const lockBytes = this.level < LOCK_QUOTAS_LEVEL ? 0 : counted
-      const usedPercent = percentOf(Math.max(use.usedBytes, lockBytes), use.limitBytes)
-      return { ...use, ...(lockBytes > 0 && { lockBytes }), usedPercent }
+      const usedPercent = percentOf(Math.max(usedBytes, lockBytes), limitBytes)
+      if (lockBytes === 0) return { prefix, usedBytes, limitBytes, usedPercent }
+      return { prefix, usedBytes, limitBytes, lockBytes, usedPercent }
     })
   }
 

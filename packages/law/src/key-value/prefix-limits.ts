@@ -1,8 +1,13 @@
-import { PREFIX_LIMITS_MAX } from '../limits.ts'
+import { encodeUtf8 } from '../encoding.ts'
+import { MANY_TEAMS_LEVEL } from '../feature-level.ts'
+import { FEW_PREFIX_LIMITS_MAX, LIMITED_PREFIXES_BYTES_MAX, PREFIX_LIMITS_MAX } from '../limits.ts'
 import type { PrefixLimitAnswer } from '../operations/answers.ts'
 import type { Reason } from '../operations/fields.ts'
-import { compare, type Entries } from './entries.ts'
+import type { LimitPrefix } from '../operations/operations.ts'
+import { firstAtLeast, startingWith } from '../sorted.ts'
+import type { Entries } from './entries.ts'
 import type { Leases } from './leases.ts'
+import { byPrefix } from './quota-lists.ts'
 
 /** A prefix with a limit, and the memory that its keys and its locks take. */
 export interface PrefixUse {
@@ -15,8 +20,9 @@ export interface PrefixUse {
 interface Counted extends PrefixUse {
   usedBytes: number
   lockBytes: number
+  limitBytes: number
   /** The enclosing limit, if any: for `a/b/`, that of `a/`. Of several, the one with the longest prefix. */
-  readonly outer: Counted | undefined
+  outer: Counted | undefined
 }
 
 /**
@@ -27,37 +33,53 @@ interface Counted extends PrefixUse {
  */
 export class PrefixLimits {
   /** Sorted by prefix, so each limit comes after those that enclose it. */
-  private limits: Counted[] = []
+  private readonly limits: Counted[] = []
+  /** The size of all prefixes, as JSON. */
+  private prefixBytes = 0
+  /** During a transaction: the earlier `usedBytes` of each limit that the transaction has touched. */
+  private usedBefore: Map<Counted, number> | null = null
 
   constructor(uses: readonly PrefixUse[] = []) {
-    this.arrange(uses)
+    for (const use of uses.toSorted(byPrefix)) this.add(use)
   }
 
-  /** The current limits and their usage, sorted by prefix. */
-  get uses(): PrefixUse[] {
-    return this.limits.map(({ outer, ...use }) => use)
+  /** The limits, sorted by prefix. Their usage changes with later writes. */
+  get uses(): readonly PrefixUse[] {
+    return this.limits
   }
 
-  /** The current usage of each prefix, to pass to {@link refusalSince} later. */
-  get totals(): readonly number[] {
-    return this.limits.map(({ usedBytes }) => usedBytes)
+  /** Returns the limits whose prefix begins with one of `starts`, sorted by prefix. */
+  within(starts: readonly string[]): readonly PrefixUse[] {
+    if (starts.includes('')) return this.limits
+    return [...new Set(starts.flatMap((start) => startingWith(this.limits, start)))].sort(byPrefix)
   }
 
   /** Sets a prefix's limit, or removes it if `limitBytes` is null. Scans the keys and locks of a new prefix. */
-  set(prefix: string, limitBytes: number | null, entries: Entries, leases: Leases): PrefixLimitAnswer | Reason {
-    const before = this.limits.find((limit) => limit.prefix === prefix)
-    const others = this.limits.filter((limit) => limit !== before)
-    if (limitBytes !== null && others.length >= PREFIX_LIMITS_MAX)
-      return `${PREFIX_LIMITS_MAX} prefixes have a limit already: remove one before you set another`
+  set(
+    { prefix, bytes: limitBytes }: Pick<LimitPrefix, 'prefix' | 'bytes'>,
+    level: number,
+    entries: Entries,
+    leases: Leases,
+  ): PrefixLimitAnswer | Reason {
+    const innermost = this.innermost(prefix)
+    const before = innermost?.prefix === prefix ? innermost : undefined
+    const refusal = before === undefined && limitBytes !== null ? this.refusalOfAnother(prefix, level) : null
+    if (refusal !== null) return refusal
     const usedBytes = before?.usedBytes ?? bytesWith(prefix, entries)
-    const lockBytes = before?.lockBytes ?? leases.lockBytesWith(prefix)
-    this.arrange(limitBytes === null ? others : [...others, { prefix, usedBytes, lockBytes, limitBytes }])
-    return { limit: limitBytes, previous: before?.limitBytes ?? null, used: usedBytes }
+    const previous = before?.limitBytes ?? null
+    if (before === undefined) {
+      if (limitBytes !== null) this.add({ prefix, usedBytes, lockBytes: leases.lockBytesWith(prefix), limitBytes })
+    } else if (limitBytes === null) this.remove(before)
+    else before.limitBytes = limitBytes
+    return { limit: limitBytes, previous, used: usedBytes }
   }
 
   /** Adds `moreBytes`, which may be negative, to the usage of each prefix of `key`. */
   count(key: string, moreBytes: number): void {
-    for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer) limit.usedBytes += moreBytes
+    for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer) {
+      if (this.usedBefore?.has(limit) === false) this.usedBefore.set(limit, limit.usedBytes)
+      limit.usedBytes += moreBytes
+    }
   }
 
   /** Checks a write in advance. One that adds no bytes is allowed, so that a prefix above its limit can shrink. */
@@ -103,12 +125,21 @@ export class PrefixLimits {
     return largest
   }
 
-  /** Like {@link refusalFor}, for the net effect of a transaction. @param totals the usage before its first step */
-  refusalSince(totals: readonly number[]): Reason | null {
-    const limit = this.limits.findLast(
-      ({ usedBytes, limitBytes }, at) => usedBytes > Math.max(limitBytes, totals[at] ?? 0),
-    )
-    return limit === undefined ? null : exceeded(limit)
+  /** Begins to record which limits a transaction touches, so that its check need not visit the others. */
+  beginTransaction(): void {
+    if (this.limits.length > 0) this.usedBefore = new Map()
+  }
+
+  /** Like {@link refusalFor}, for the net effect of the transaction. Of several limits, it names the last. */
+  refusalOfTransaction(): Reason | null {
+    let last: Counted | undefined
+    for (const [limit, before] of this.usedBefore ?? [])
+      if (limit.usedBytes > Math.max(limit.limitBytes, before) && limit.prefix > (last?.prefix ?? '')) last = limit
+    return last === undefined ? null : exceeded(last)
+  }
+
+  endTransaction(): void {
+    this.usedBefore = null
   }
 
   /**
@@ -132,12 +163,35 @@ export class PrefixLimits {
     return last
   }
 
-  private arrange(uses: readonly PrefixUse[]): void {
-    this.limits = []
-    for (const { prefix, usedBytes, lockBytes, limitBytes } of uses.toSorted((a, b) => compare(a.prefix, b.prefix)))
-      this.limits.push({ prefix, usedBytes, lockBytes, limitBytes, outer: this.innermost(prefix) })
+  private refusalOfAnother(prefix: string, level: number): Reason | null {
+    const most = level < MANY_TEAMS_LEVEL ? FEW_PREFIX_LIMITS_MAX : PREFIX_LIMITS_MAX
+    const { length } = this.limits
+    if (length >= most) return `${most} prefixes have a limit already: remove one before you set another`
+    if (length < FEW_PREFIX_LIMITS_MAX || this.prefixBytes + jsonBytesOf(prefix) <= LIMITED_PREFIXES_BYTES_MAX)
+      return null
+    return `the prefixes with a limit may have ${LIMITED_PREFIXES_BYTES_MAX} bytes together: remove a limit, or choose shorter prefixes`
+  }
+
+  private add({ prefix, usedBytes, lockBytes, limitBytes }: PrefixUse): void {
+    const added = { prefix, usedBytes, lockBytes, limitBytes, outer: this.innermost(prefix) }
+    for (const inner of startingWith(this.limits, prefix)) if (inner.outer === added.outer) inner.outer = added
+    this.limits.splice(this.placeOf(prefix), 0, added)
+    this.prefixBytes += jsonBytesOf(prefix)
+  }
+
+  private remove(removed: Counted): void {
+    const { prefix, outer } = removed
+    this.limits.splice(this.placeOf(prefix), 1)
+    for (const inner of startingWith(this.limits, prefix)) if (inner.outer === removed) inner.outer = outer
+    this.prefixBytes -= jsonBytesOf(prefix)
+  }
+
+  private placeOf(prefix: string): number {
+    return firstAtLeast(this.limits, prefix, (limit) => limit.prefix)
   }
 }
+
+const jsonBytesOf = (prefix: string): number => encodeUtf8(JSON.stringify(prefix)).length
 
 function bytesWith(prefix: string, entries: Entries): number {
   let bytes = 0

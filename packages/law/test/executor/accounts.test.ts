@@ -1,7 +1,6 @@
 import { joined } from '../../src/encoding.ts'
 import {
   ACCOUNTS_LEVEL,
-  ACCOUNTS_MAX,
   type AccountTerms,
   decodeEnvelope,
   decreeJson,
@@ -59,11 +58,31 @@ test('a change that passes late undoes no other one, and those of different acco
   expect(executor.accounts.all.map(({ name }) => name)).toEqual(['shop'])
 })
 
-test('there are no more accounts than the limit, and these can still be changed', () => {
-  const { executor, change } = parliament()
-  for (let i = 0; i <= ACCOUNTS_MAX; i++) change({}, { name: `team${i}` })
-  expect(executor.accounts.all).toHaveLength(ACCOUNTS_MAX)
+test.each([
+  [10, 64],
+  [11, 4_096],
+])('level %i has no more than %i accounts, and these can still be changed', (level, most) => {
+  const { executor, change } = parliament(level)
+  for (let i = 0; i <= most; i++) change({}, { name: `team${i}` })
+  expect(executor.accounts.all).toHaveLength(most)
   expect(change({ rate: 1 }, { name: 'team0' })).toBe('account')
+})
+
+test('the oldest accounts stay the oldest through changes and a snapshot, and a removal admits the next', () => {
+  const { executor, pass, change } = parliament(10)
+  const names = Array.from({ length: 70 }, (_, i) => `team${199 - i}`)
+  for (const [at, name] of names.entries()) {
+    if (at === 30) pass({ kind: 'raise', level: 11 })
+    change({}, { name })
+  }
+  for (const name of names.toReversed()) change({ write: [], salts: [AUTUMN] }, { name })
+  const restored = parliament().executor
+  restored.restore(executor.snapshot())
+  const oldest = ({ accounts }: LawExecutor) => accounts.oldest.map(({ name }) => name).toReversed()
+  expect(oldest(restored)).toEqual(names.slice(0, 64))
+  change(null, { name: 'team199' })
+  change({}, { name: 'team199' })
+  expect(oldest(executor)).toEqual(names.slice(1, 65))
 })
 
 test('a stale stamp leaves no trace in the session, so a retry with the new version gets the first answer', () => {

@@ -1,6 +1,6 @@
 import { CLOSE } from '@paxon/wire'
 import type { CloseReason, Connection, FrameParts } from '../network.ts'
-import type { AcceptedSecret } from './keyring.ts'
+import type { AcceptedSecret } from './accepted-secret.ts'
 
 /**
  * The close reason when a secret is revoked. The dialler reconnects, and then learns whether its secret is accepted.

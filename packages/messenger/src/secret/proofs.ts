@@ -1,4 +1,14 @@
-import { accountSecretText, decoded, doorKeyText, ParliamentError, type ProofFacts, proofText, utf8 } from '@paxon/wire'
+import {
+  accountSecretText,
+  decoded,
+  doorKeyText,
+  ParliamentError,
+  type ProofFacts,
+  proofText,
+  secretTagText,
+  TAG_BYTES,
+  utf8,
+} from '@paxon/wire'
 
 /**
  * The minimum length of a secret, in UTF-8 bytes. A dialler sends an HMAC made with the secret before the listener has
@@ -43,6 +53,7 @@ export class SecretProofs {
   readonly #secret: Uint8Array
   readonly #mac: Mac
   readonly #keys = new Map<string, Uint8Array>()
+  #tag: string | undefined
 
   /** @throws ParliamentError USAGE for a secret that is empty or too short */
   constructor(secret: Secret, mac: Mac) {
@@ -63,6 +74,15 @@ export class SecretProofs {
     this.make(facts, (valid) => done(isSameText(valid, proof)))
   }
 
+  /** Passes the secret's tag to `done`. The tag identifies the secret to those who know it, and proves nothing. */
+  tag(done: (tag: string) => void): void {
+    if (this.#tag !== undefined) return done(this.#tag)
+    this.#mac(this.#secret, secretTagText(), (mac) => {
+      this.#tag = hexOf(mac.subarray(0, TAG_BYTES))
+      done(this.#tag)
+    })
+  }
+
   /** Derives an account's secret from this main secret and `salt`, and passes it to `done`. */
   secretOfAccount(name: string, salt: string, done: (secret: string) => void): void {
     this.#mac(this.#secret, accountSecretText(name, salt), (mac) => done(hexOf(mac)))
@@ -79,8 +99,9 @@ export class SecretProofs {
   }
 }
 
-export const hexOf = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+const HEX_OF_BYTE = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+export const hexOf = (bytes: Uint8Array): string => bytes.reduce((hex, byte) => hex + HEX_OF_BYTE[byte], '')
 
 /** Compares two strings in constant time, so that an attacker cannot guess a proof digit by digit. */
 export function isSameText(one: string, other: string): boolean {

@@ -6,12 +6,17 @@ import {
   isNonce,
   NONCE_BYTES,
   type ProofFacts,
+  type ProofMessage,
   tryDecode,
 } from '@paxon/wire'
 import type { Clock } from '../clocks.ts'
 import type { CloseReason, Connection, Door, DoorName } from '../network.ts'
+import type { AcceptedSecret } from './accepted-secret.ts'
 import { SECRET_REPLACED } from './held-connection.ts'
-import type { AcceptedSecret, Keyring } from './keyring.ts'
+import type { Keyring } from './keyring.ts'
+import { isSameText } from './proofs.ts'
+
+type Proof = Extract<ProofMessage, { type: 'proof' }>
 
 /** Limits for connections that have not authenticated yet. docs/reference/LIMITS.md lists them too. */
 
@@ -58,6 +63,11 @@ const UNKNOWN_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
   reason:
     'the two sides have different secrets: this one was replaced, its account was removed, or it is of another parliament',
+}
+const UNTAGGED: CloseReason = {
+  code: CLOSE.UNPROVED,
+  reason:
+    'the two sides have different secrets, or this client must be upgraded: it can use only the 64 oldest accounts',
 }
 const NOT_CAUGHT_UP: CloseReason = {
   code: CLOSE.LATE,
@@ -136,12 +146,12 @@ export class VerifyingDoor implements Door {
     if (message instanceof BadFrame) return refuse(message.message)
     if (message.type !== 'proof') return refuse(`unexpected ${message.type}`)
     const facts = { door: name, diallerNonce, listenerNonce }
-    this.tryProof(connection, facts, message.mac, () => {
+    this.tryProof(connection, facts, message, () => {
       if (door.catchUp === undefined) return this.refuse(connection, WRONG_SECRET)
       door.catchUp((isCaughtUp) => {
         if (!this.unproved.has(connection)) return
-        this.tryProof(connection, facts, message.mac, () =>
-          this.refuse(connection, isCaughtUp ? this.wrongSecret : NOT_CAUGHT_UP),
+        this.tryProof(connection, facts, message, () =>
+          this.refuse(connection, isCaughtUp ? this.wrongSecret(message) : NOT_CAUGHT_UP),
         )
       })
     })
@@ -151,18 +161,21 @@ export class VerifyingDoor implements Door {
    * The close reason for a wrong secret. If accounts exist, the text does not advise comparing secret files, since an
    * account's client has its secret in a URL.
    */
-  private get wrongSecret(): CloseReason {
-    return this.options.keyring.accepted.some(({ version }) => version !== undefined) ? UNKNOWN_SECRET : WRONG_SECRET
+  private wrongSecret({ tag }: Proof): CloseReason {
+    const { accounts } = this.options.keyring
+    if (tag === undefined && accounts.needTags) return UNTAGGED
+    return accounts.isEmpty ? WRONG_SECRET : UNKNOWN_SECRET
   }
 
   private tryProof(
     connection: Connection,
     facts: Omit<ProofFacts, 'role'>,
-    proof: string,
+    { mac: proof, tag }: Proof,
     onUnknown: () => void,
   ): void {
     const { keyring, door } = this.options
-    const secrets = keyring.accepted.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
+    const candidates = [...keyring.given, ...keyring.accounts.candidatesFor(tag)]
+    const secrets = candidates.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
     const tries = [
       ...secrets.map((secret) => ({ secret, proofs: secret.proofs })),
       ...secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds.map((proofs) => ({ secret: null, proofs }))),
@@ -170,7 +183,10 @@ export class VerifyingDoor implements Door {
     const asDialler = { ...facts, role: 'dialler' } as const
     findFirst(
       tries,
-      ({ proofs }, done) => proofs.check(asDialler, proof, done),
+      ({ proofs }, done) =>
+        proofs.tag((own) =>
+          tag === undefined || isSameText(own, tag) ? proofs.check(asDialler, proof, done) : done(false),
+        ),
       (found) => {
         if (found === undefined) return onUnknown()
         const { secret, proofs } = found

@@ -16,8 +16,8 @@ import {
   NETWORK_CLOSE,
   type Network,
 } from '../network.ts'
+import type { AcceptedSecret } from './accepted-secret.ts'
 import { HeldConnection, SECRET_REPLACED } from './held-connection.ts'
-import type { AcceptedSecret } from './keyring.ts'
 
 /**
  * How many bytes the listener may send before its proof is verified. Its first messages may directly follow the proof.
@@ -65,7 +65,9 @@ export function dialVerified(given: VerifiedDialOptions, options: DialOptions, d
     if (message instanceof BadFrame) refuse(message.message)
     else if (message.type === 'challenge' && listenerNonce === null) {
       listenerNonce = message.nonce
-      proofs.make(facts('dialler', message.nonce), (mac) => connection.send(encodeProofMessage({ type: 'proof', mac })))
+      proofs.make(facts('dialler', message.nonce), (mac) =>
+        proofs.tag((tag) => connection.send(encodeProofMessage({ type: 'proof', mac, tag }))),
+      )
     } else if (message.type === 'proof' && listenerNonce !== null) {
       connection.onFrame = (next) => heldFrames.push(next)
       connection.onClose = (reason) => {

@@ -1,5 +1,12 @@
 import { CLOSE } from '@paxon/wire'
-import { type AuthenticatedNetwork, type Connection, type Door, type Mac, nodeMac } from '../../src/index.ts'
+import {
+  type AuthenticatedNetwork,
+  type Connection,
+  type Door,
+  type Mac,
+  nodeMac,
+  SecretProofs,
+} from '../../src/index.ts'
 import { Dialler, ProtectedDoors, SECRET } from './protected-doors.ts'
 
 const NEXT = 'the next secret of all'
@@ -98,12 +105,70 @@ test('an unknown proof is tried again once the door has caught up, and is called
   const { world, keyring, dial, names } = listening(nodeMac, (done) => waiting.push(done))
   const diallers = [dial(BILLING), dial('a secret of nobody'), dial('a secret of nobody')]
   // So many secrets would fill the stack if each were tried in the callback of the one before.
-  const others = Array.from({ length: 3_000 }, (_, i) => ({ secret: `${NEXT} ${i}`, name: 'shop', version: i + 2 }))
-  keyring.replace(SECRET, [...others, { secret: BILLING, name: 'billing', version: 1 }])
+  const others = Array.from({ length: 3_000 }, (_, i) => ({ secret: `${NEXT} ${i}`, name: 'shop' }))
+  keyring.replace(SECRET, [...others, { secret: BILLING, name: 'billing' }])
   for (const [at, done] of waiting.entries()) done(at < 2)
   world.settle()
   expect([names, diallers.map(({ failure }) => failure?.kind)]).toEqual([
     ['billing'],
     [undefined, 'unproved', 'rejected'],
   ])
+})
+
+describe('the secrets of accounts', () => {
+  const saltOf = (n: number) => n.toString(16).padStart(64, '0')
+  function secretOf(n: number, main = SECRET, salt = saltOf(n)): string {
+    let secret = ''
+    new SecretProofs(main, nodeMac).secretOfAccount(`team${n}`, salt, (derived) => {
+      secret = derived
+    })
+    return secret
+  }
+  function withAccounts(count: number) {
+    let macs = 0
+    const listener = listening((key, bytes, done) => {
+      macs += 1
+      nodeMac(key, bytes, done)
+    })
+    listener.keyring.setAccounts(
+      Array.from({ length: count }, (_, n) => ({ name: `team${n}`, salt: saltOf(n), version: n + 1 })),
+    )
+    listener.dial(SECRET)
+    const macsOf = (work: () => unknown) => {
+      const before = macs
+      work()
+      return macs - before
+    }
+    return { ...listener, macsOf }
+  }
+
+  test('a connection, a stranger and a change cost as many HMACs with 4,096 accounts as with 64', () => {
+    const [few, many] = [64, 4_096].map((count) => {
+      const { keyring, dial, names, macsOf } = withAccounts(count)
+      const rotated = [
+        { name: 'team0', salt: saltOf(0), version: 1 },
+        { name: 'team0', salt: saltOf(9_999), version: 9_999 },
+      ]
+      const costs = [
+        macsOf(() => dial(secretOf(count - 1))),
+        macsOf(() => expect(dial('a secret of nobody').failure?.kind).toBe('unproved')),
+        macsOf(() => keyring.setAccounts(rotated, ['team0'])),
+        macsOf(() => keyring.replace(SECRET, [{ secret: BILLING, name: 'billing' }])),
+      ]
+      expect(names).toEqual([null, `team${count - 1}`])
+      return costs
+    })
+    expect([few, many]).toEqual(Array(2).fill([3, 0, 2, 0]))
+  })
+
+  test('they follow the main secrets, and open no door for peers', () => {
+    const { world, keyring, dial } = withAccounts(100)
+    keyring.replace(NEXT, [shared(SECRET)])
+    const [old, next] = [dial(secretOf(99)), dial(secretOf(99, NEXT))]
+    expect([old.failure, next.failure, keyring.connectionsOnOthers]).toEqual([null, null, 2])
+    expect(dial(secretOf(99, NEXT), 'peer').failure?.kind).toBe('unproved')
+    keyring.replace(NEXT, [])
+    world.settle()
+    expect([old.closed?.code, next.closed, dial(secretOf(99)).failure?.kind]).toEqual([CLOSE.GOING, null, 'unproved'])
+  })
 })

@@ -80,7 +80,7 @@ export const status = command({
     for (let isFirst = true; ; isFirst = false) {
       const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)
       const lines = await surveyPriests(addresses, (url, parliament) =>
-        askStatus(url, parliament, access, countdown(leftMs())),
+        askStatus(url, parliament, access, countdown(leftMs()), json ? 'all quotas' : undefined),
       )
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
       if (values.pid !== null) {

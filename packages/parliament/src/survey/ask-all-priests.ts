@@ -185,9 +185,11 @@ export function askStatus(
   parliament: string | null,
   access: Access,
   leftMs: () => number,
-  clients?: ClientsQuestion,
+  more?: ClientsQuestion | 'all quotas',
 ) {
-  const request = { type: 'status', id: 1, ...(clients ? { clients } : { rights: true as const }) } as const
+  const yes = true as const
+  const wanted = typeof more === 'object' ? { clients: more } : { rights: yes, ...(more && { quotas: yes }) }
+  const request = { type: 'status', id: 1, ...wanted } as const
   return askPriest(url, access, { request: () => request, parliament, leftMs, isFinal: isAnswered })
 }
 

@@ -3,7 +3,7 @@ import { whyText } from '@paxon/synod'
 import {
   changeOf,
   counted,
-  type fullestPrefixes,
+  fullestPrefixes,
   judgeHealth,
   lawTrouble,
   type Problem,
@@ -204,11 +204,17 @@ export function rightsText(lines: readonly StatusLine[]): string | null {
   return `The ${isAccount ? 'account' : 'entry'} ${latest.entry} may write ${named(write)}, and read ${named(read)}.${limited}`
 }
 
+/** Of very many quotas, only the fullest are shown, so that the table of priests stays on the screen. */
+const FULLEST_SHOWN = 10
+
 /** A line for each prefix that has a limit, and for each budget of idempotency records that is in use. */
 export function quotaTexts(lines: readonly StatusLine[]): string[] {
-  const { prefixes = [], records = [] } = latestStoreOf(lines) ?? {}
+  const { prefixes = [], morePrefixes = 0, records = [] } = latestStoreOf(lines) ?? {}
+  const listed = morePrefixes > 0 ? fullestPrefixes({ prefixes }).slice(0, FULLEST_SHOWN) : prefixes
+  const more = morePrefixes + prefixes.length - listed.length
   return [
-    ...prefixes.map((quota) => `The prefix ${quotaText(quota)}.`),
+    ...listed.map((quota) => `The prefix ${quotaText(quota)}.`),
+    ...(more > 0 ? [`${more} more prefixes have a quota, and are no fuller: --json lists them all.`] : []),
     ...records.map((budget) => `${recordsText(budget).replace('the', 'The')}.`),
   ]
 }

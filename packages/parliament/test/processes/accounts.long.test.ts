@@ -209,3 +209,23 @@ async function removeBehindGamma(how: 'frozen' | 'cut off', port: number): Promi
   expect(await service({ ...atGamma, secret })('get', 'billing/a')).toMatchObject({ code: 'WRONG_SECRET' })
   expect((await admin.get('billing/a')).value).toBe('later')
 }
+
+test('a released client logs in with the 64 oldest accounts, and is told to upgrade for the others', async () => {
+  cluster = new Cluster({ hosts: [{}] })
+  await cluster.start()
+  const { accounts } = cluster.citizen()
+  const urls: string[] = []
+  // Each new name sorts before the earlier ones.
+  const add = async () => urls.push((await accounts.add(`team${199 - urls.length}`, { write: [''] })).url)
+  while (urls.length < 64) await add()
+  const admin = service({ url: await urlFrom('url') })
+  expect(await admin('accounts.set', 'team136', { rate: 50 })).toEqual({})
+  await add()
+  expect(await admin('accounts.list')).toEqual({ code: 'BAD_REQUEST', message: expect.stringContaining('upgrade') })
+  expect(await service({ url: urls[63] })('put', 'a', '1')).toEqual({})
+  const refused = { code: 'WRONG_SECRET', message: expect.stringContaining('upgraded') }
+  expect(await service({ url: urls[64] })('put', 'a', '2')).toEqual(refused)
+  expect(await terminal.run(['put', 'a', '3', '--url', urls[64]])).toMatchObject({ code: 0 })
+  await accounts.remove('team199')
+  expect(await service({ url: urls[64] })('get', 'a')).toEqual({ value: '3' })
+})

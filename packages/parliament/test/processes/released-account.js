@@ -10,7 +10,8 @@ const citizen = url === undefined ? new Citizen(more) : new Citizen(url, more)
 
 createInterface(process.stdin).on('line', async (line) => {
   const [id, method, ...args] = JSON.parse(line)
-  const ended = await citizen[method](...args).then(
+  const [owner, name] = method.startsWith('accounts.') ? [citizen.accounts, method.split('.')[1]] : [citizen, method]
+  const ended = await owner[name](...args).then(
     (result) => ({ value: result.value }),
     ({ code, message }) => ({ code, message }),
   )

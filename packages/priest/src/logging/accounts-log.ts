@@ -3,12 +3,13 @@ import type { Log } from './log.ts'
 
 /** Logs the account changes that a decree has made. Salts are not logged. */
 export function logAccounts(log: Log, decree: number, before: Accounts, now: Accounts): void {
-  for (const { name } of before.all)
-    if (now.named(name) === undefined)
+  const changes = now.changesSince(before)
+  for (const { name, now: account } of changes)
+    if (account === undefined)
       log.info({ event: 'account removed', decree, account: name }, `notes that the account ${name} is removed`)
-  for (const account of now.all.filter(({ changedAt }) => changedAt === decree)) {
+  for (const { before: old, now: account } of changes) {
+    if (account?.changedAt !== decree) continue
     const { name, read, write, rate, bandwidth } = account
-    const old = before.named(name)
     const fields = { decree, account: name, read, write, rate, bandwidth }
     if (old === undefined) log.info({ event: 'account added', ...fields }, `notes that the account ${name} is added`)
     else {

@@ -1,4 +1,3 @@
-import { reachesInto } from '@paxon/law'
 import type { Clock, HttpAnswer } from '@paxon/messenger'
 import { fullestPrefixes, isChangeWaiting, type PriestStatus, RELEASE } from '@paxon/wire'
 import type { HttpCounts } from '../http-host.ts'
@@ -14,11 +13,10 @@ import {
   histogramBy,
   labelled,
   type Metric,
-  type Series,
   textOf,
 } from './exposition.ts'
 import { processMetrics } from './process-metrics.ts'
-import type { TeamCount } from './team-counts.ts'
+import { teamMetrics } from './team-metrics.ts'
 
 export interface MetricsFacts {
   readonly status: PriestStatus
@@ -43,11 +41,11 @@ export interface MetricsFacts {
  * disk or counting keys would block heartbeats. The endpoint is unauthenticated, so no label comes from a client, and
  * accounts and prefixes appear only if the operator opts in.
  */
-export const metricsText = (facts: MetricsFacts): Promise<string> =>
+export const metricsText = async (facts: MetricsFacts): Promise<string> =>
   textOf([
     ...ofParliament(facts),
     ...ofCitizens(facts),
-    ...(facts.showsTeams ? ofTeams(facts) : []),
+    ...(facts.showsTeams ? await teamMetrics(facts.counts.teams, facts.member) : []),
     ...ofHttp(facts),
     ...ofStorage(facts),
     ...processMetrics(facts.status.rss),
@@ -160,37 +158,6 @@ function ofCitizens({ status, counts, member, citizens, storeRefusals }: Metrics
   ]
 }
 
-/** Each metric has at most one series for each account, or for each prefix with a limit. */
-function ofTeams({ status, counts, member }: MetricsFacts): Metric[] {
-  const quotas = fullestPrefixes(status.store)
-  const byAccount = (name: string, field: keyof TeamCount, help: string) => {
-    const series = [...counts.teams.byAccount].map(([account, count]): Series => [{ account }, count[field]])
-    return labelled(name, 'counter', series, help)
-  }
-  const byPrefix = (name: string, field: 'usedBytes' | 'lockBytes' | 'limitBytes', help: string) => {
-    const series = quotas.map((quota): Series => [{ prefix: quota.prefix }, quota[field] ?? 0])
-    return labelled(name, 'gauge', series, help)
-  }
-  const accounts = member?.lawKeeper.accounts.all ?? []
-  const leases = accounts.map(({ name }): Series => [{ account: name }, member?.store?.law.leaseBytesOf(name) ?? 0])
-  const fullest = accounts.flatMap((account): Series[] => {
-    const quota = quotas.find(({ prefix }) => reachesInto(account, prefix))
-    return quota === undefined ? [] : [[{ account: account.name, prefix: quota.prefix }, quota.usedPercent / 100]]
-  })
-  return [
-    byAccount('paxon_team_writes_total', 'writes', 'Writes of its clients that have passed.'),
-    byAccount('paxon_team_written_bytes_total', 'writtenBytes', 'The bytes of these writes.'),
-    byAccount('paxon_team_reads_total', 'reads', 'Reads of its clients that were answered.'),
-    byAccount('paxon_team_limited_total', 'limited', 'Tries of writes that the limit of the account has refused.'),
-    byAccount('paxon_team_store_refused_total', 'refused', 'Requests that the store has refused, as for a full quota.'),
-    labelled('paxon_team_quota_used_ratio', 'gauge', fullest, 'How full the fullest quota is that it may write to.'),
-    labelled('paxon_team_lease_bytes', 'gauge', leases, 'Memory that its leases take.'),
-    byPrefix('paxon_quota_used_bytes', 'usedBytes', 'Memory that the keys with this prefix take.'),
-    byPrefix('paxon_quota_lock_bytes', 'lockBytes', 'Memory that the locks with this prefix take.'),
-    byPrefix('paxon_quota_limit_bytes', 'limitBytes', 'The memory that the keys may take, and the locks too.'),
-  ]
-}
-
 function ofHttp({ http }: MetricsFacts): Metric[] {
   return [
     gauge('paxon_http_connections', http?.connections, 'Connections over HTTP that were let in.'),
@@ -216,14 +183,28 @@ function ofStorage({ status, health, counts, member, date }: MetricsFacts): Metr
   ]
 }
 
-/** How long the rendered metrics are cached, in ms. Scrapes are unauthenticated, so a flood must be cheap. */
+/** How long the rendered metrics are cached at least, in ms. Scrapes are unauthenticated, so a flood must be cheap. */
 const SAME_TEXT_MS = 100
+/** A page that is slow to render, as with thousands of teams, is cached for this many times as long as that took. */
+const SAME_TEXT_RENDERINGS = 20
+const SAME_TEXT_MS_MAX = 5_000
 
 /** Returns the handler for `GET /metrics`. */
 export function metricsPage(clock: Clock, text: () => Promise<string>): () => Promise<HttpAnswer> {
-  let last: { readonly at: number; readonly text: Promise<string> } | null = null
+  let last: Promise<string> | null = null
+  let endsAt = 0
+  const render = async () => {
+    const begunAt = clock.now()
+    endsAt = Number.POSITIVE_INFINITY
+    try {
+      return await text()
+    } finally {
+      const costMs = SAME_TEXT_RENDERINGS * (clock.now() - begunAt)
+      endsAt = begunAt + Math.min(SAME_TEXT_MS_MAX, Math.max(SAME_TEXT_MS, costMs))
+    }
+  }
   return async () => {
-    if (last === null || clock.now() - last.at >= SAME_TEXT_MS) last = { at: clock.now(), text: text() }
-    return { status: 200, body: await last.text, headers: { 'content-type': CONTENT_TYPE } }
+    if (last === null || clock.now() >= endsAt) last = render()
+    return { status: 200, body: await last, headers: { 'content-type': CONTENT_TYPE } }
   }
 }

@@ -1,4 +1,4 @@
-import { type Accounts, REPEATED, readOnceRefusal } from '@paxon/law'
+import { Accounts, REPEATED, readOnceRefusal } from '@paxon/law'
 import { type CitizenReply, isAccountLimit } from '@paxon/wire'
 import { isStoreRefusal } from '../requests/client-record.ts'
 import type { PendingRequest } from '../requests/request.ts'
@@ -21,11 +21,16 @@ export interface TeamCount {
  */
 export class TeamCounts {
   /** Has exactly the accounts that currently exist. */
-  byAccount: ReadonlyMap<string, TeamCount> = new Map()
+  readonly byAccount = new Map<string, TeamCount>()
+  private accounts = Accounts.NONE
 
   follow(accounts: Accounts): void {
-    const none = () => ({ writes: 0, writtenBytes: 0, reads: 0, limited: 0, refused: 0 })
-    this.byAccount = new Map(accounts.all.map(({ name }) => [name, this.byAccount.get(name) ?? none()]))
+    for (const { name, before, now } of accounts.changesSince(this.accounts)) {
+      if (now === undefined) this.byAccount.delete(name)
+      if (before === undefined)
+        this.byAccount.set(name, { writes: 0, writtenBytes: 0, reads: 0, limited: 0, refused: 0 })
+    }
+    this.accounts = accounts
   }
 
   replied({ stamp, owner, requester, message, isVital }: PendingRequest, reply: CitizenReply): void {

@@ -3,6 +3,7 @@ import type { Access } from '../rights/access.ts'
 import type { CitizensDoor } from './citizens-door.ts'
 import type { Here } from './in-process.ts'
 
+type Key = number | string | null | undefined
 type Open = (door: Door) => Here & { close(): void }
 
 interface Entrance extends Here {
@@ -18,13 +19,13 @@ export class Entrances {
   /**
    * Keyed by account version or rights entry name; null for all rights, undefined for the embedding program's citizens.
    */
-  private readonly all = new Map<number | string | null | undefined, Entrance>()
+  private readonly all = new Map<Key, Entrance>()
 
   constructor(door: CitizensDoor, access: Entrances['access'], open: Open) {
     this.door = door
     this.access = access
     this.open = open
-    access.onChange(() => this.closeEnded())
+    access.onChange((change) => this.closeEnded(change?.revoked.map(({ version }) => version) ?? this.all.keys()))
   }
 
   /**
@@ -42,7 +43,7 @@ export class Entrances {
     }
     const entrance = { ...here, ended: ending.signal, close }
     this.all.set(version ?? entry, entrance)
-    this.closeEnded()
+    this.closeEnded([version])
     return entrance
   }
 
@@ -50,9 +51,10 @@ export class Entrances {
     for (const entrance of this.all.values()) entrance.close()
   }
 
-  private closeEnded(): void {
-    for (const [key, entrance] of this.all) {
-      if (typeof key !== 'number' || this.access.rightsOf('', key) !== undefined) continue
+  private closeEnded(keys: Iterable<Key>): void {
+    for (const key of keys) {
+      const entrance = this.all.get(key)
+      if (entrance === undefined || typeof key !== 'number' || this.access.rightsOf('', key) !== undefined) continue
       this.all.delete(key)
       entrance.close()
     }

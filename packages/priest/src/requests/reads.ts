@@ -1,10 +1,11 @@
 import type { Answered, Unanswered } from '@paxon/law'
+import { encodeAccountPage } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
-import { encodeMirrorPace, encodeRollAnswer, encodeTurnGranted, utf8 } from '@paxon/wire'
+import { encodeMirrorPace, encodeRollAnswer, encodeTurnGranted } from '@paxon/wire'
 import { repliesUnread, tooLate } from '../request-limits.ts'
 import { staleStamp } from '../rights/account-limits.ts'
-import { isEmptyQuestion } from '../rights/rules.ts'
+import { isEmptyQuestion, refusalOfRead } from '../rights/rules.ts'
 import { hasUnread } from '../scheduler.ts'
 import type { HeldReplies } from './held-replies.ts'
 import type { KeyTurns } from './key-turns.ts'
@@ -248,7 +249,11 @@ export class Reads {
     if (asked.type === 'inquiry' && !isDue && this.postpones(request)) return
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
     if (this.failIfStale(request)) return
-    if (asked.type === 'accounts') return open.answer(request, law.number, utf8(JSON.stringify(law.accounts)))
+    if (asked.type === 'accounts') {
+      const refusal = refusalOfRead(asked, law.accounts)
+      if (refusal !== null) return open.fail(request, refusal)
+      return open.answer(request, law.number, encodeAccountPage(law.accounts, asked, law.level))
+    }
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
       return open.answer(request, law.number, encodeRollAnswer(options.roll()))

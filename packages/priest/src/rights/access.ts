@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto'
-import { Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
-import type { AcceptedSecret, Keyring } from '@paxon/messenger'
+import { type Account, Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
+import type { AcceptedSecret, Keyring, SecretsChange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { Rights } from './rights.ts'
 import { type BodyRule, toDefinedLawBody } from './rules.ts'
 import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.ts'
+
+/** @param change null if any secret may have changed */
+type Listener = (change: SecretsChange | null) => void
 
 /**
  * The secrets that a priest accepts and the rights that each grants. All endpoints consult it, and it may change at any
@@ -22,8 +25,8 @@ export class Access {
   private readonly keyring: Keyring | null
   private byName: ReadonlyMap<string, Rights> = new Map()
   private accounts = Accounts.NONE
-  private byVersion: ReadonlyMap<number, Rights> = new Map()
-  private readonly listeners: (() => void)[] = []
+  private readonly byVersion = new Map<number, Rights>()
+  private readonly listeners: Listener[] = []
 
   /**
    * @param keyring null if the priest has no secret
@@ -48,7 +51,7 @@ export class Access {
 
   /** The accepted main secrets, the priest's own first. */
   get mainSecrets(): AcceptedSecret[] {
-    return this.secrets.filter(({ name }) => name === null)
+    return this.keyring?.given.filter(({ name }) => name === null) ?? []
   }
 
   /**
@@ -74,7 +77,7 @@ export class Access {
   }
 
   /** Registers a listener that is called after each change, once the removed secrets have been revoked. */
-  onChange(listener: () => void): void {
+  onChange(listener: Listener): void {
     this.listeners.push(listener)
   }
 
@@ -83,16 +86,21 @@ export class Access {
    */
   setAccounts(accounts: Accounts): void {
     if (this.keyring === null || accounts === this.accounts) return
+    const changes = accounts.changesSince(this.accounts)
     this.accounts = accounts
-    const secrets = accounts.all.flatMap(({ name, read, write, rate, bandwidth, secrets: all }) =>
-      all.map(({ salt, version }, at) => ({
-        salt: { name, salt, version, isOlder: at < all.length - 1 },
-        rights: new Rights(name, read, write, { version, rate, bandwidth }),
-      })),
+    for (const { before } of changes) for (const { version } of before?.secrets ?? []) this.byVersion.delete(version)
+    for (const { now } of changes) if (now !== undefined) this.addRights(now)
+    this.keyring.accounts.untagged = accounts.oldest.map(({ name }) => name)
+    const change = this.keyring.setAccounts(
+      changes.flatMap(({ name, now }) => now?.secrets.map((secret) => ({ name, ...secret })) ?? []),
+      changes.map(({ name }) => name),
     )
-    this.byVersion = new Map(secrets.map(({ salt, rights }) => [salt.version, rights]))
-    this.keyring.setAccounts(secrets.map(({ salt }) => salt))
-    for (const listener of this.listeners) listener()
+    for (const listener of this.listeners) listener(change)
+  }
+
+  private addRights({ name, read, write, rate, bandwidth, secrets }: Account): void {
+    for (const { version } of secrets)
+      this.byVersion.set(version, new Rights(name, read, write, { version, rate, bandwidth }))
   }
 
   /** Replaces all secrets and rights. @throws ParliamentError USAGE, and then nothing has changed */
@@ -107,7 +115,7 @@ export class Access {
     this.byName = new Map(rights.map((entry) => [entry.name, kept(entry)]))
     this.rightsDigest = digestOf({ others, rights })
     this.keyring.replace(secrets.secret, others)
-    for (const listener of this.listeners) listener()
+    for (const listener of this.listeners) listener(null)
   }
 }
 

@@ -69,6 +69,8 @@ class Use {
 export class AccountLimits {
   private readonly options: AccountLimitsOptions
   private readonly uses = new Map<string, Use>()
+  /** `Accounts.removedAt` when `uses` was last cleared of removed accounts. */
+  private removedAt = 0
 
   constructor(options: AccountLimitsOptions) {
     this.options = options
@@ -125,7 +127,9 @@ export class AccountLimits {
   }
 
   private newUse(name: string, accounts: Accounts): Use {
-    for (const known of this.uses.keys()) if (accounts.named(known) === undefined) this.uses.delete(known)
+    if (accounts.removedAt !== this.removedAt)
+      for (const known of this.uses.keys()) if (accounts.named(known) === undefined) this.uses.delete(known)
+    this.removedAt = accounts.removedAt
     const use = new Use()
     this.uses.set(name, use)
     return use

@@ -5,6 +5,8 @@ import { type ClientIdentity, latestUses, type Rotations, type SecretUse } from 
 
 /** Maximum number of programs remembered per older secret. */
 const USES_MAX = 16
+/** If many accounts are rotated at once, a report has fewer programs of each, so that it fits into one reply. */
+const TOLD_USES_MAX = 2_048
 const MET_PRIESTS_MAX = 256
 
 /** A connection, as the list of clients knows it. */
@@ -84,12 +86,13 @@ export class OlderSecrets {
       const rotation = this.rotationOf(user)
       if (rotation !== undefined) open.get(rotation)?.push(useOf(user, true, now))
     }
+    const usesMax = Math.min(USES_MAX, Math.ceil(TOLD_USES_MAX / this.byAccount.size))
     return {
       secrets: [...this.byAccount].map(([account, rotation]) => ({
         account,
         watchedMs: ago(rotation.since),
         uses: latestUses([...(open.get(rotation) ?? []), ...rotation.ended])
-          .slice(0, USES_MAX)
+          .slice(0, usesMax)
           .map(({ at, ...use }) => ({ ...use, agoMs: ago(at) })),
       })),
       peers: [...this.peers].map(([name, at]) => ({ name, agoMs: ago(at) })),

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
-import { type AcceptedSecret, HTTP_DOOR, hexOf } from '@paxon/messenger'
+import { hash as digest } from 'node:crypto'
+import { type AcceptedSecret, HTTP_DOOR, hexOf, type SecretsChange } from '@paxon/messenger'
 import type { Bearer } from '../http-host.ts'
 import type { Access } from './access.ts'
 
@@ -11,6 +11,8 @@ export class Tokens {
   private readonly access: Access
   /** Keyed by the token's hash, so that lookup timing does not reveal how close a guess was. */
   private readonly byHash = new Map<string, Bearer>()
+  /** The same for the tokens of accounts. */
+  private readonly ofAccounts = new Map<string, Bearer>()
   /**
    * Hashes of the tokens that a client would get if its secret file had the other line endings (CRLF or LF). Used to
    * recognize that mistake.
@@ -22,8 +24,9 @@ export class Tokens {
   constructor(access: Access) {
     this.access = access
     this.read()
-    access.onChange(() => {
-      this.read()
+    access.onChange((change) => {
+      if (change === null) this.read()
+      else this.follow(change)
       for (const check of [...this.checks]) check()
     })
   }
@@ -34,7 +37,8 @@ export class Tokens {
 
   bearerOf(token: string | undefined): Bearer | null {
     if (token === undefined) return this.areNeeded ? null : ANYBODY
-    return this.byHash.get(hashOf(token)) ?? null
+    const hash = hashOf(token)
+    return this.ofAccounts.get(hash) ?? this.byHash.get(hash) ?? null
   }
 
   hasOtherLineEnds(token: string): boolean {
@@ -44,11 +48,18 @@ export class Tokens {
   private read(): void {
     this.byHash.clear()
     this.ofOtherLineEnds.clear()
-    // In Node, `keyOf` calls back synchronously.
-    for (const secret of this.access.secrets)
-      secret.proofs.keyOf(HTTP_DOOR, (key) => this.byHash.set(hashOf(hexOf(key)), this.bearerFor(secret)))
-    for (const proofs of this.access.secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
-      proofs.keyOf(HTTP_DOOR, (key) => this.ofOtherLineEnds.add(hashOf(hexOf(key))))
+    this.ofAccounts.clear()
+    const { secrets } = this.access
+    this.follow({ added: secrets, revoked: [] })
+    for (const proofs of secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
+      withTokenHash(proofs, (hash) => this.ofOtherLineEnds.add(hash))
+  }
+
+  /** An account that loses a right keeps its token under a new version, so the revoked secrets go first. */
+  private follow({ added, revoked }: SecretsChange): void {
+    const mapOf = ({ version }: AcceptedSecret) => (version === undefined ? this.byHash : this.ofAccounts)
+    for (const secret of revoked) withTokenHash(secret.proofs, (hash) => mapOf(secret).delete(hash))
+    for (const secret of added) withTokenHash(secret.proofs, (hash) => mapOf(secret).set(hash, this.bearerFor(secret)))
   }
 
   private bearerFor(secret: AcceptedSecret): Bearer {
@@ -73,4 +84,8 @@ export class Tokens {
   }
 }
 
-const hashOf = (token: string): string => createHash('sha256').update(token).digest('base64')
+/** In Node, this calls `use` synchronously. */
+const withTokenHash = (proofs: AcceptedSecret['proofs'], use: (hash: string) => void): void =>
+  proofs.keyOf(HTTP_DOOR, (key) => use(hashOf(hexOf(key))))
+
+const hashOf = (token: string): string => digest('sha256', token, 'base64')

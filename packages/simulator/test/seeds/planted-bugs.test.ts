@@ -180,7 +180,7 @@ describe('a planted bug is found:', () => {
   }
 
   it('a transaction may exceed the limit of a prefix', async () => {
-    jest.spyOn(PrefixLimits.prototype, 'refusalSince').mockReturnValue(null)
+    jest.spyOn(PrefixLimits.prototype, 'refusalOfTransaction').mockReturnValue(null)
     expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
   })
 

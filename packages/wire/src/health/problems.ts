@@ -1,3 +1,4 @@
+import type { QuotaUse } from '@paxon/law'
 import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
 import { sizeText } from '../amount-texts.ts'
@@ -209,7 +210,7 @@ export const recordNotes = (store: PriestStatus['store']): string[] =>
   (store?.records ?? []).filter(({ usedPercent }) => usedPercent >= STORE_WARN_PERCENT).map(recordsText)
 
 /** The prefixes with a limit, the fullest first. */
-export const fullestPrefixes = (store: PriestStatus['store']) =>
+export const fullestPrefixes = (store: { readonly prefixes?: readonly QuotaUse[] | undefined } | undefined) =>
   (store?.prefixes ?? []).toSorted((a, b) => b.usedPercent - a.usedPercent)
 
 const PREFIXES_NAMED_MAX = 3
@@ -223,5 +224,7 @@ export function prefixNotes(store: PriestStatus['store']): string[] {
   const notes = full
     .slice(0, PREFIXES_NAMED_MAX)
     .map(({ prefix, usedPercent }) => `the prefix "${showInvisible(prefix)}" is ${usedPercent}% full`)
-  return full.length > notes.length ? [...notes, `"parliament status" shows ${full.length - notes.length} more`] : notes
+  const isCut = store?.morePrefixes !== undefined && full.length === store.prefixes?.length
+  const more = `"parliament status" shows ${isCut ? 'at least ' : ''}${full.length - notes.length} more`
+  return full.length > notes.length ? [...notes, more] : notes
 }

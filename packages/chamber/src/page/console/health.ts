@@ -1,4 +1,4 @@
-import { STORE_WARN_PERCENT, sizeText, timeText } from '@paxon/wire'
+import { fullestPrefixes, STORE_WARN_PERCENT, sizeText, timeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.ts'
 import { HAPPENINGS_MAX, type Happening, storeOf } from '../../live/history.ts'
 import { countOf } from '../../live/value-texts.ts'
@@ -7,12 +7,18 @@ import { quotaBar, recordsBar } from './teams.ts'
 
 // The overview's panels for store usage and recent events.
 
+/** Of very many quotas, only the fullest are shown. */
+const FULLEST_SHOWN = 8
+
 export function showStore({ priests }: Follower): void {
   const store = storeOf(priests)
   byId('store').hidden = store === undefined
   if (store === undefined) return
   const { keys, usedBytes, limitBytes, usedPercent } = store
   const limit = limitBytes === null ? 'no limit set' : `limit ${sizeText(limitBytes)}`
+  const { prefixes = [], morePrefixes } = store
+  const quotas = morePrefixes ? fullestPrefixes(store).slice(0, FULLEST_SHOWN) : prefixes
+  const more = (morePrefixes ?? 0) + prefixes.length - quotas.length
   patch(
     byId('store'),
     html(
@@ -22,7 +28,8 @@ export function showStore({ priests }: Follower): void {
       html('b', { class: usedPercent >= STORE_WARN_PERCENT ? 'sign bad' : null }, `${usedPercent}% full`),
     ),
     remark(`${countOf(keys, 'key')} in ${sizeText(usedBytes)}, ${limit}`),
-    ...(store.prefixes ?? []).map(quotaBar),
+    ...quotas.map(quotaBar),
+    more > 0 ? remark(`${countOf(more, 'more quota')}, none of them fuller. Clients shows those of each account.`) : '',
     ...(store.records ?? []).map(recordsBar),
   )
 }

@@ -43,12 +43,10 @@ export async function askToSlow(follower: Follower, name: string): Promise<void>
   const title = `Slow the writes of the account ${name}?`
   const { dialog, said } = tell(title, 'The account is being read…')
   try {
-    const [accounts, list] = await Promise.all([
-      Citizen.accountLimits(follower.citizen).read(),
+    const [account, list] = await Promise.all([
+      Citizen.accountLimits(follower.citizen).one(name),
       follower.askClients({ only: 'accounts' }),
     ])
-    const account = accounts.find((one) => one.name === name)
-    if (account === undefined) throw new Error('it has been removed.')
     if (!dialog.open) return
     dialog.close()
     askForLimits(follower, title, account, proposedLimits(account, list))

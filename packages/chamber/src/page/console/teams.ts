@@ -54,6 +54,9 @@ function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
   })
 }
 
+/** The most accounts named in one sentence. */
+const TEAMS_SHOWN = 12
+
 const SLOWED = 'After a short burst, writes beyond the limit wait, and fail at their deadline.'
 const FULL =
   'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
@@ -88,14 +91,18 @@ const ownTeam = (use: TeamUse | undefined, quotas: readonly Quota[]): Child[] =>
 ]
 
 function tightTeams(teams: readonly TeamUse[], all: readonly Quota[]): Child[] {
-  const names = (some: readonly TeamUse[]) =>
-    some.flatMap(({ account: { name } }, at) => [at === 0 ? '' : ', ', link({ view: 'clients', team: name }, name)])
+  const names = (some: readonly TeamUse[]) => [
+    ...some
+      .slice(0, TEAMS_SHOWN)
+      .flatMap(({ account: { name } }, at) => [at === 0 ? '' : ', ', link({ view: 'clients', team: name }, name)]),
+    some.length > TEAMS_SHOWN ? ` and ${countText(some.length - TEAMS_SHOWN)} more` : '',
+  ]
   const slowed = teams.filter(({ isSlowed }) => isSlowed)
   const others = teams.filter(({ account, isSlowed }) => hasLimit(account) && !isSlowed)
   return [
     ...slowed.flatMap((use) => [html('p', {}, ...names([use]), ' ', warning('is being slowed')), ...limitBars(use)]),
     ...all.filter(isTight).flatMap((quota) => {
-      const writers = teams.filter(({ quotas }) => quotas.includes(quota))
+      const writers = teams.filter(({ quotas }) => quotas.some(({ prefix }) => prefix === quota.prefix))
       return [quotaBar(quota), writers.length > 0 ? remark('Accounts that may write there: ', ...names(writers)) : '']
     }),
     ...(all.some(isTight) ? [remark(FULL)] : []),
