@@ -88,9 +88,23 @@ describe('a key of --config that the command takes only as a flag', () => {
 
   test('is named, and still has no effect', async () => {
     await citizen.put('LIMIT', '99')
-    const config = { prefix: 'shop/', 'if-absent': true }
-    expect(await warningsOf('import shop.env', config)).toEqual([naming('prefix'), naming('if-absent')])
+    const config = { prefix: 'shop/', 'if-absent': false }
+    expect(await warningsOf('import shop.env', config)).toEqual([naming('prefix')])
     expect([(await citizen.get('LIMIT')).value, (await citizen.get('shop/LIMIT')).value]).toEqual(['10', null])
+  })
+
+  test.each([
+    ['import shop.env', 'if-absent'],
+    ['import shop.env', 'fenced'],
+    ['put LIMIT 10', 'fenced'],
+  ])('is refused by %s if it is the condition %s', async (line, key) => {
+    await citizen.put('LIMIT', '99')
+    writeFileSync('deploy.json', JSON.stringify({ [key]: true }))
+    expect(await run(`${line} --config deploy.json`)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(`--${key}`),
+    })
+    expect((await citizen.get('LIMIT')).value).toBe('99')
   })
 
   test('is named before the command acts', async () => {

@@ -13,7 +13,7 @@ function guardWithFullPipe() {
   const child = Object.assign(new EventEmitter(), { pid: 1, exitCode: null, signalCode: null, stdin, kill: jest.fn() })
   jest.mocked(spawn).mockClear()
   jest.mocked(spawn).mockReturnValue(child as unknown as ChildProcess)
-  return { guard: new Guard(), child }
+  return { guard: new Guard(() => {}), child }
 }
 
 test('a guard is killed at the first deadline that does not fit into its pipe', () => {

@@ -89,11 +89,11 @@ test.each([
 })
 
 test.each([
-  ['app.yaml', '# why\n---\na: 1\n---\n# none\n---\na: 3\nb: |\n  ---\n', '---\n'],
-  ['app.properties', 'a=1\r\n#---\r\n#----\r\n!--- \r\na=3\r\nb=\\\r\n#---\r\n', '#---'],
-])('--document chooses one of those in %s, where an empty one counts', async (name, text, b) => {
+  ['app.yaml', '# why\n---\na: 1\n---\n# none\n---\na: 3\nb: |\n  ---\n', {}, '---\n'],
+  ['app.properties', 'a=1\r\n#---\r\nz=2\r\n#----\r\n!--- \r\na=3\r\nb=\\\r\n#---\r\n', { z: '2' }, '#---'],
+])('--document chooses one of those in %s', async (name, text, second, b) => {
   const keysOf = async (document: number) => (await read(text, name, { documents: new Set([document]) })).keys
-  expect([await keysOf(1), await keysOf(2), await keysOf(3)]).toEqual([{ a: '1' }, {}, { a: '3', b }])
+  expect([await keysOf(1), await keysOf(2), await keysOf(3)]).toEqual([{ a: '1' }, second, { a: '3', b }])
   await expect(keysOf(4)).rejects.toThrow(/no document 4.* 3/)
 })
 
@@ -110,7 +110,7 @@ test('quotation marks stay in a value of a properties file, with one warning', a
   })
 })
 
-const choosing = (...numbers: number[]) => ({ documents: new Set(numbers), isSync: true })
+const choosing = (...numbers: number[]) => ({ documents: new Set(numbers) })
 const PROFILE = 'spring.config.activate.on-profile'
 const SHARED = 'time=5s\nhosts[0].name=a\nhosts[1].name=b\nports=1,2\ntags[0]=x\n'
 const PROFILES = `#---\n${PROFILE}=dev\nfake=true\n#---\n${PROFILE}=prod\nhosts[0].ip=c\nports[0]=3\ntags=\n`
@@ -166,13 +166,9 @@ test('two profiles may name themselves in different ways', async () => {
   expect((await read(text, 'app.yaml', choosing(1, 2))).notes).toEqual([])
 })
 
-test('a sync does not mix profiles unasked, and a plain import warns of it', async () => {
-  await expect(read(SHARED + PROFILES, 'app.properties', { isSync: true })).rejects.toThrow(/2, 3.*--document '1,3'$/)
-  expect(await read(SHARED + PROFILES, 'app.properties')).toMatchObject({
-    keys: { fake: 'true', 'hosts[1].name': 'b' },
-    notes: [expect.stringContaining('warning')],
-  })
-  expect((await read('a=1\n#---\nb=2', 'app.properties', { isSync: true })).keys).toEqual({ a: '1', b: '2' })
+test('an import does not mix profiles unasked', async () => {
+  await expect(read(SHARED + PROFILES, 'app.properties')).rejects.toThrow(/2, 3.*--document '1,3'$/)
+  expect((await read('a=1\n#---\nb=2', 'app.properties')).keys).toEqual({ a: '1', b: '2' })
 })
 
 test.each([
@@ -183,8 +179,6 @@ test.each([
   ['a=1\n#---\n#---\nb=2', 2, 2],
 ])('in %j, Spring has another document %d, because of line %d', async (text, number, line) => {
   await expect(read(text, 'app.properties', choosing(number))).rejects.toThrow(`line ${line}`)
-  const { notes } = await read(text, 'app.properties', { documents: new Set([number]) })
-  expect(notes.at(-1)).toContain('Spring does not count')
 })
 
 test.each(['a=1\n# why\n\n#---\nb=2', 'a=1\n! why\n#---\nb=2', 'a=1\n#---\nb=2\n#---\nc=3\n# why\n#---\nd=4'])(

@@ -173,13 +173,21 @@ test("only the parliament's secret sets the memory limit, or pauses the law", as
 })
 
 test('in a TestParliament the clock and random numbers throw inside a command, and only there', async () => {
-  const commands = { now: () => Date.now(), date: () => `${new Date()}`, random: () => Math.random() }
+  const commands = {
+    today: () => `${Temporal.Now.plainDateISO()}`,
+    text: () => Date(),
+    now: () => Date.now(),
+    date: () => `${new Date()}`,
+    random: () => Math.random(),
+  }
   const law = defineLaw({ name: 'dice', commands: { ...commands, year: () => new Date(0).getUTCFullYear() } })
   const parliament = await TestParliament.start({ priests: 1, law })
   try {
     const dice = (await parliament.connect()).law<typeof law>().commands
     await expect(dice.now()).rejects.toThrow(/Date\.now/)
     await expect(dice.date()).rejects.toThrow(/new Date/)
+    await expect(dice.text()).rejects.toThrow(/uses Date\(\)/)
+    await expect(dice.today()).rejects.toThrow(/Temporal\.Now/)
     await expect(dice.random()).rejects.toThrow(/Math\.random/)
     expect(await dice.year()).toBe(1970)
     for (const outside of Object.values(commands)) expect(outside).not.toThrow()

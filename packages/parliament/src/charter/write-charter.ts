@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { fsyncSync } from 'node:fs'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { keepOutOfGit } from '@paxon/ledger'
 import { secretWeakness } from '@paxon/messenger'
@@ -59,7 +60,8 @@ export async function writeAllOrNone(dir: string, ifExists: string, texts: Recor
       const file = await open(path, 'wx', 0o600)
       made.set(path, file)
       await file.writeFile(text)
-      await file.sync()
+      // Under Yarn's Plug'n'Play, a `FileHandle` has no `sync`.
+      fsyncSync(file.fd)
     }
   } catch (error) {
     for (const path of made.keys()) await rm(path, { force: true })

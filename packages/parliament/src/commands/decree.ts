@@ -15,6 +15,7 @@ import {
 } from '../input/value-parsers.ts'
 import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.ts'
 import { withUndoLine } from '../output/undo-line.ts'
+import { fenced, lockOf } from '../settings/fenced.ts'
 import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 /**
@@ -44,24 +45,7 @@ const ttlFlag = (describe: string) =>
   value<number | undefined>(describe, keyTtl, { default: undefined, defaultText: 'never', isFlagOnly: true })
 const ttl = ttlFlag('delete the key after this time, such as 10s, 1h or 30d')
 
-const writeSettings = {
-  ...citizenSettings,
-  fenced: {
-    ...flag('inside "parliament lock NAME -- COMMAND": write only while that lock is still held'),
-    isFlagOnly: true,
-  },
-} satisfies Settings
-
-/** Returns the lock for `--fenced`, from the variables that `lock` has set. @throws ParliamentError USAGE */
-function lockOf({ fenced }: Values<typeof writeSettings>): WriteOptions['lock'] {
-  if (!fenced) return undefined
-  const { PARLIAMENT_LOCK: name, PARLIAMENT_TOKEN: token = '' } = process.env
-  if (name && /^[1-9]\d*$/.test(token) && Number.isSafeInteger(Number(token))) return { name, token: Number(token) }
-  throw new ParliamentError(
-    'USAGE',
-    'nothing was written, since --fenced needs PARLIAMENT_LOCK and PARLIAMENT_TOKEN: run this inside "parliament lock NAME -- COMMAND", which sets them',
-  )
-}
+const writeSettings = { ...citizenSettings, fenced } satisfies Settings
 
 const put = writing({
   usage: 'put <key> <value>',

@@ -10,6 +10,7 @@ import { oneOf, path, slipIn, utf8Argument, wholeNumber } from '../input/value-p
 import { advice } from '../output/advice.ts'
 import { EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.ts'
 import { withUndoLine } from '../output/undo-line.ts'
+import { fenced, lockOf } from '../settings/fenced.ts'
 import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 // `prefix` and `format` are flag-only, since in a config file they are meant for `watch` and `ledger`.
@@ -50,9 +51,13 @@ const settings = {
     isFlagOnly: true,
   },
   yes: { ...flag('let --sync delete by input from a pipe, or delete over half of the keys'), isFlagOnly: true },
-  'if-absent': { ...flag('write only the keys that do not exist, and say how many were skipped'), isFlagOnly: true },
+  'if-absent': {
+    ...flag('write only the keys that do not exist, and say how many were skipped'),
+    isFlagOnly: 'strictly',
+  },
   expiring: { ...flag('also import keys that had a TTL or a lease, and make them permanent'), isFlagOnly: true },
   'dry-run': flag('write nothing. Print the keys of the file without asking a parliament, or with --sync its plan'),
+  fenced,
   ...citizenSettings,
 } satisfies Settings
 
@@ -77,6 +82,7 @@ export const importKeys = command({
     if (file === null && process.stdin.isTTY)
       throw new ParliamentError('USAGE', 'stdin is a terminal: name a file, or pipe the keys into the command')
     const { format, document } = values
+    const lock = lockOf(values)
     const prefix = partOfKeys('--prefix', values.prefix) ?? ''
     const stripPrefix = partOfKeys('--strip-prefix', values['strip-prefix']) ?? ''
     const separator = partOfKeys('--separator', values.separator)
@@ -91,7 +97,7 @@ export const importKeys = command({
     let isExport = false
     let expiring: readonly string[] = []
     const entries = await readEntries(file, {
-      ...{ format, prefix, stripPrefix, separator, documents: document && new Set(document), isSync: values.sync },
+      ...{ format, prefix, stripPrefix, separator, documents: document && new Set(document) },
       keepsExpiring: values.expiring,
       onSkipped: (keys) => {
         expiring = keys
@@ -115,6 +121,7 @@ export const importKeys = command({
           'strip-prefix': stripPrefix + stripped,
           ...{ prefix, format, separator, document: document?.join(',') ?? null },
           ...{ sync: true, yes: values.yes, expiring: values.expiring, 'dry-run': values['dry-run'], json },
+          fenced: values.fenced,
         })
       const wish = {
         prefix,
@@ -124,6 +131,7 @@ export const importKeys = command({
         isDryRun: values['dry-run'],
         isConfirmed: values.yes,
         json,
+        lock,
         lineToStrip: isExport || isDoubled ? lineToStrip : null,
         isStripped: stripPrefix !== '',
       }
@@ -143,7 +151,7 @@ export const importKeys = command({
         show(`writing ${keys}: ${Math.floor((100 * written) / entries.size)} %`)
       }
       const written = await withUndoLine({ prefix: prefix || sharedPrefix(entries) }, signal, (noting) => {
-        const options = { onProgress, ...noting }
+        const options = { onProgress, lock, ...noting }
         const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
         return writing.finally(() => show(''))
       })

@@ -8,7 +8,7 @@ import { flag, type Settings, value } from '../input/settings.ts'
 import { duration, durationOrNone, utf8Argument, wholeNumber } from '../input/value-parsers.ts'
 import { advice } from '../output/advice.ts'
 import { EXIT, print, printFailure, warn } from '../output/print-and-exit-codes.ts'
-import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.ts'
+import { CannotRun, CommandRunner, GuardFailed, type Outcome } from '../running/command-runner.ts'
 import { asCitizen, citizenSettings } from '../settings/priests.ts'
 import { networkDefault } from '../settings/shared-flags.ts'
 import { dieOfSignal, onSignals } from '../signals.ts'
@@ -88,12 +88,15 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
       'on Windows, lock cannot end the processes that its command starts, so they may go on beside the next holder of the lock: run it in WSL 2',
     )
   const runner = new CommandRunner({ graceMs: GRACE_PART * ttl, beatMs: BEAT_PART * ttl, sharesSession: false })
+  // The guard starts while the client loads, and before the lock is taken, so that it costs no time under the lock.
+  const prepared = runner.prepare()
   let isInterrupted = false
   const stopNoting = onSignals(() => {
     isInterrupted = true
   }, ['SIGINT'])
   try {
     const exit = await asCitizen(call.values, async (citizen, signal, onServed) => {
+      await prepared
       const held = await acquire(name, call, citizen, signal)
       if (held === null) return sayLocked(name, call)
       onServed()
@@ -160,10 +163,10 @@ async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<type
     if (held.signal.aborted) runner.end()
     return await outcome
   } catch (error) {
-    if (!(error instanceof CannotRun)) throw error
+    if (!(error instanceof CannotRun || error instanceof GuardFailed)) throw error
     // Report on stderr like a shell, even with --json: stdout belongs to the command.
     printFailure(error, false)
-    return { exit: error.exit, hasStalled: false }
+    return { exit: error instanceof CannotRun ? error.exit : EXIT.UNKNOWN, hasStalled: false }
   } finally {
     held.signal.removeEventListener('abort', runner.end)
     stopForwarding()

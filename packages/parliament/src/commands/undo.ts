@@ -7,6 +7,7 @@ import { fileBytes, keyArgument, path, wholeNumber } from '../input/value-parser
 import { advice } from '../output/advice.ts'
 import { printNote } from '../output/print-and-exit-codes.ts'
 import { withProgress } from '../output/progress.ts'
+import { fenced, lockOf } from '../settings/fenced.ts'
 import { asCitizen, citizenSettings } from '../settings/priests.ts'
 
 /**
@@ -24,6 +25,7 @@ const settings = {
   prefix: { ...flag('undo the changes of all keys that begin with <key>'), isFlagOnly: true },
   all: { ...flag('undo the changes of all keys, and name none'), isFlagOnly: true },
   'dry-run': flag('write nothing, and print the plan with its values'),
+  fenced,
   ...citizenSettings,
 } satisfies Settings
 
@@ -40,6 +42,7 @@ export const undo = command({
   run: async ({ values, args, json }) => {
     const topic = topicFrom(args.key, values)
     const decrees = decreesFrom(values, topic)
+    const lock = lockOf(values)
     return await asCitizen(values, async (citizen, signal, onServed) => {
       const plan = await planShown(citizen, topic, decrees, signal, json).catch((error: unknown) => {
         if (!(topic.key === undefined && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
@@ -54,7 +57,7 @@ export const undo = command({
       if (plan.changes.length + plan.unchanged.length + plan.leftOut.length === 0) throw noChange(topic)
       await noteBurst(citizen, topic, plan, signal)
       noteLost(plan)
-      const job = { plan, topic, json }
+      const job = { plan, topic, json, lock }
       if (values['dry-run']) return await printPlan(citizen, job, signal)
       const isEmpty = plan.changes.length + plan.unchanged.length === 0
       const isRefused = isEmpty || plan.keepsValue || plan.leftOut.some(isConflict)

@@ -159,6 +159,8 @@ async function runForEach(
       }
       if (!known.isNews(event) && runs.failures === 0) continue
       do {
+        await runner.prepare()
+        if (signal.aborted) return
         const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
         // Ctrl-C reaches both processes, and a command that traps it may exit with 0. Node may report that exit first,
         // although our signal has arrived too. The event loop reads pending signals between these two iterations.
@@ -166,7 +168,7 @@ async function runForEach(
         await nextIteration()
         if (signal.aborted) return
         runs.failures = exit !== 0 && repeats ? runs.failures + 1 : 0
-        if (exit !== 0) await reportFailure(program, exit, event.decree, runs, signal)
+        if (exit !== 0) await reportFailure(program, exit, event.decree, { runs, isCoalesced }, signal)
       } while (runs.failures > 0 && !isCoalesced && !signal.aborted)
       input = []
     }
@@ -180,13 +182,16 @@ async function reportFailure(
   [file = '']: readonly string[],
   exit: number,
   decree: number,
-  { failures }: Runs,
+  { runs: { failures }, isCoalesced }: Pick<Job, 'runs' | 'isCoalesced'>,
   signal: AbortSignal,
 ): Promise<void> {
   const failure = `${shown(file)} ended with exit code ${exit} for decree ${decree}`
   if (failures === 0) return printNote(failure)
   const seconds = Math.min(PAUSE_S.first * 2 ** (failures - 1), PAUSE_S.longest)
-  printNote(`${failure}, so the cursor stays, and the run is repeated in ${seconds} s`)
+  const waysOut = isCoalesced
+    ? ''
+    : '. Later changes wait, even one that corrects a bad value: give --coalesce, or let the command exit with 0 to skip a change'
+  printNote(`${failure}, so the cursor stays, and the run is repeated in ${seconds} s${waysOut}`)
   await sleep(1_000 * seconds, undefined, { signal }).catch(() => {})
 }
 

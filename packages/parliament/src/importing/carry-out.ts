@@ -8,6 +8,7 @@ import {
   type PlanWritten,
   partsOf,
   type Watched,
+  type WriteOptions,
   writePlan,
 } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
@@ -24,13 +25,15 @@ export interface Job {
   readonly topic: Watched
   /** Whether `--json` was given. */
   readonly json: boolean
+  /** The lock of `--fenced`. */
+  readonly lock?: WriteOptions['lock']
 }
 
 const LEFT_OUT_NAMED_MAX = 20
 
 /** Prints the plan for `--dry-run`. A real run shows no values, since the output of a deploy is often kept in a log. */
-export async function printPlan(citizen: Citizen, { plan, json }: Job, signal: AbortSignal): Promise<number> {
-  const parts = partsOf(plan)
+export async function printPlan(citizen: Citizen, { plan, json, lock }: Job, signal: AbortSignal): Promise<number> {
+  const parts = partsOf(plan, lock)
   const tooLarge = await whyTooLarge(citizen, parts, signal)
   const changes = parts.flatMap((part) => part.changes)
   function* lines() {
@@ -68,8 +71,8 @@ export async function carryOut(
   signal: AbortSignal,
   { findConflict = async () => null, isRefused = false }: Judging = {},
 ): Promise<number> {
-  const { plan, json } = job
-  const parts = partsOf(plan)
+  const { plan, json, lock } = job
+  const parts = partsOf(plan, lock)
   const tooLarge = await whyTooLarge(citizen, parts, signal)
   if (tooLarge !== null) throw new ParliamentError('REFUSED_BY_LAW', `nothing was written, since ${tooLarge}`, 'none')
   noteLeftOut(plan)
@@ -86,7 +89,7 @@ export async function carryOut(
     show(`writing: ${Math.floor((100 * written.changes.length) / plan.changes.length)} %`)
   }
   try {
-    done = await writePlan(citizen, parts, { ...noting, onProgress }).finally(() => show(''))
+    done = await writePlan(citizen, parts, { ...noting, onProgress, lock }).finally(() => show(''))
     const key = done.conflict === null && done.decrees !== null ? await findConflict().catch(notChecked) : null
     if (key !== null) done = { ...done, conflict: { key } }
   } catch (error) {

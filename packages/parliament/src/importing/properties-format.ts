@@ -34,12 +34,10 @@ export function propertiesText(bytes: Uint8Array): string {
 interface Choice {
   /** The numbers of the documents to read, or null for all. */
   readonly documents?: ReadonlySet<number> | null
-  /** If true (`--sync`), a risk of reading the wrong profile is an error instead of a warning. */
-  readonly isSync?: boolean
   readonly onNote?: (note: string) => void
 }
 
-export function readProperties(entries: ImportEntries, { documents: chosen = null, isSync, onNote }: Choice): void {
+export function readProperties(entries: ImportEntries, { documents: chosen = null, onNote }: Choice): void {
   const { text } = entries
   const documents: Document[] = []
   const spring = new SpringCount(text)
@@ -72,10 +70,8 @@ export function readProperties(entries: ImportEntries, { documents: chosen = nul
   }
   if (chosen !== null) checkChoice(chosen, documents, count, onNote)
   const doubt = isMiscounted ? miscounted(text, spring.firstIgnored) : chosen === null ? mixed(documents) : null
-  if (doubt !== null && isSync) throw new RangeError(doubt)
-  if (doubt !== null) onNote?.(`warning: the file ${doubt}`)
-  else if (chosen === null && count > 1)
-    onNote?.(`read all ${count} documents of the file as one; --document N chooses one`)
+  if (doubt !== null) throw new RangeError(doubt)
+  if (chosen === null && count > 1) onNote?.(`read all ${count} documents of the file as one; --document N chooses one`)
 }
 
 const miscounted = (text: string, at: number): string =>

@@ -21,8 +21,6 @@ interface Reading {
   readonly separator?: string | null
   /** The 1-based numbers of the documents to read from a YAML or properties file. Later ones override earlier ones. */
   readonly documents?: ReadonlySet<number> | null
-  /** Set for `--sync`, which rejects documents that may belong to another Spring profile. */
-  readonly isSync?: boolean
   /** Called if the input is an export from a store, whose keys still have their original prefix. */
   readonly onExport?: () => void
   /** Whether to keep the keys that had a TTL or a lease, which become permanent. */

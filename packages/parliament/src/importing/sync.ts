@@ -1,9 +1,9 @@
 import { type Citizen, commonPrefix, LEFT_OUT, type Plan, planSync, progressKind } from '@paxon/citizen'
 import { counted, ParliamentError, quoted } from '@paxon/wire'
 import { printNote } from '../output/print-and-exit-codes.ts'
-import { carryOut, printPlan } from './carry-out.ts'
+import { carryOut, type Job, printPlan } from './carry-out.ts'
 
-export interface Sync {
+export interface Sync extends Pick<Job, 'lock'> {
   readonly prefix: string
   readonly entries: ReadonlyMap<string, string>
   /** The keys of the input that are not in `entries`, since they had a TTL or a lease. */
@@ -29,9 +29,9 @@ export const isFolder = (prefix: string, separator: string | null): boolean =>
 
 /** Makes the keys with the prefix equal to the entries. @returns the exit code */
 export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, onServed: () => void): Promise<number> {
-  const { prefix, entries, skipped = [], json } = wish
+  const { prefix, entries, skipped = [], json, lock } = wish
   const makePlan = () => planSync(citizen, prefix, entries, { signal, skipped })
-  const job = { plan: await makePlan(), topic: { prefix }, json }
+  const job = { plan: await makePlan(), topic: { prefix }, json, lock }
   onServed()
   const mistake = keptPrefix(job.plan, wish)
   const doubt = wish.isConfirmed ? null : doubtAbout(job.plan, wish)

@@ -30,9 +30,9 @@ export interface Setting<T> {
   /**
    * Ignore this setting in config files. Commands share a config file, so the same key may be meant for another command
    * and do harm here. With `true`, a warning says that the key is ignored. Use `silently` for keys that the manual
-   * documents as shared.
+   * documents as shared, and `strictly` for a condition, whose loss would overwrite data: such a file is refused.
    */
-  readonly isFlagOnly?: true | 'silently'
+  readonly isFlagOnly?: true | 'silently' | 'strictly'
   /** Parses the value. @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
   /** The inverse of `read`, where plain conversion is not enough: `300ms` for 300. */

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
-import { createReadStream, existsSync, type Stats } from 'node:fs'
-import { type FileHandle, open, readlink, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { createReadStream, existsSync, fsyncSync, type Stats } from 'node:fs'
+import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createGunzip, createGzip } from 'node:zlib'
 import { asErrno, BackupCheck, type BackupHead, isDiskFullError, isFileError, syncNames } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
+import { behindLinks, REPLACED_FILE_ADVICE } from '../input/behind-links.ts'
 
 /**
  * Replaces `file` atomically: writes a temporary file beside it, fsyncs, verifies and renames it. So `file` is always a
@@ -19,8 +20,10 @@ export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8A
   try {
     try {
       if (before !== null) await takeOver(handle, before)
-      await writeFile(handle, isZipped ? pipeline(pieces, createGzip(), ignore) : pieces)
-      await handle.sync()
+      // Under Yarn's Plug'n'Play, `writeFile` takes no iterable, and a `FileHandle` has no `sync`.
+      for await (const piece of isZipped ? pipeline(pieces, createGzip(), ignore) : pieces)
+        await handle.writeFile(piece)
+      fsyncSync(handle.fd)
     } finally {
       await handle.close()
     }
@@ -67,7 +70,7 @@ async function openBeside(file: string) {
         'USAGE',
         `${file} is not a regular file: give --to the name of one, add --keep for a folder, or write to stdout`,
       )
-    const path = await behindLinks(file)
+    const path = behindLinks(file)
     // The random suffix keeps concurrent commands from writing to the same temporary file.
     const unfinished = `${path}.${randomBytes(4).toString('hex')}.unfinished`
     return { path, unfinished, before, handle: await open(unfinished, 'wx', 0o600) }
@@ -76,12 +79,6 @@ async function openBeside(file: string) {
     const why = `${file} cannot be written (${asErrno(error).code}): name a file in a folder that exists and that you may write`
     throw new ParliamentError('USAGE', why)
   }
-}
-
-/** Resolves symlinks, even to a file that does not exist yet, so that the target is replaced and the link stays. */
-async function behindLinks(path: string): Promise<string> {
-  const target = await readlink(path).catch(() => null)
-  return target === null ? path : behindLinks(resolve(await realpath(dirname(path)), target))
 }
 
 /**
@@ -104,7 +101,7 @@ function notWritten(file: string, error: unknown): ParliamentError {
   const isFull = isDiskFullError(error) || code === 'EFBIG'
   return new ParliamentError(
     isFull ? 'DISK_FULL' : 'LEDGER_FAILED',
-    `the backup cannot be written to ${file} (${error instanceof RangeError ? 'it is read back with other bytes' : message}), and that file was not changed: ${isFull ? 'make room there' : 'write it to another disk'}`,
+    `the backup cannot be written to ${file} (${error instanceof RangeError ? 'it is read back with other bytes' : message}), and that file was not changed: ${isFull ? 'make room there' : code === 'EBUSY' ? REPLACED_FILE_ADVICE : 'write it to another disk'}`,
     'none',
   )
 }

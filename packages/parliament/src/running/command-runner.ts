@@ -53,6 +53,17 @@ export class CannotRun extends ParliamentError {
   }
 }
 
+/** A command was stopped, since nothing would have stopped it if this process had died. */
+export class GuardFailed extends ParliamentError {
+  constructor(file: string, why: string) {
+    super(
+      'ABORTED',
+      `${file} was ended, since ${why}: check the installation and the limits of this machine`,
+      'unknown',
+    )
+  }
+}
+
 const ADVICE: Readonly<Record<string, string>> = {
   EACCES: 'if it is a script, allow it with chmod +x',
   ENOENT:
@@ -75,14 +86,22 @@ export class CommandRunner {
     for (const signal of USER_SIGNALS) process.on(signal, this.signal)
   }
 
-  /** Runs a command to completion. It is spawned synchronously, before this returns its promise. @throws CannotRun */
+  /** Starts the guard unless it runs, and waits until it reads its orders or has failed. Call it before each `run`. */
+  async prepare(): Promise<void> {
+    if (this.#guard?.failure !== null) this.#guard = new Guard(() => this.#run?.loseGuard())
+    await this.#guard.started
+  }
+
+  /**
+   * Runs a command to completion. It is spawned synchronously, before this returns its promise.
+   * @throws CannotRun; GuardFailed after it has stopped a command whose guard has failed
+   */
   async run([file = '', ...args]: readonly string[], { variable, env, input, leftMs }: RunOptions): Promise<Outcome> {
     const { graceMs, sharesSession } = this.#options
-    if (this.#guard?.isThere !== true) this.#guard = new Guard()
-    if (!this.#guard.isThere) throw new CannotRun(file, 'no process to guard it')
+    const guard = this.#guard
+    if (guard?.failure !== null) throw new CannotRun(file, guard?.failure ?? 'no guard')
     const stdin = input === undefined ? null : inputFile(input)
     for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
-    const guard = this.#guard
     // Computes when the guard (our watchdog process) must stop the command. Read the clock before `leftMs`: if this
     // process pauses between the two, the deadline then gets earlier, not later.
     const nextDeadline = () => (leftMs === undefined ? null : deadlineOf(machineMs(), graceMs, leftMs()))
@@ -100,7 +119,9 @@ export class CommandRunner {
       }
       this.#run = new CommandRun(child, child.pid, guard, { ...this.#options, nextDeadline }, deadline)
       stdin?.feed(child)
-      return await this.#run.outcome()
+      const outcome = await this.#run.outcome()
+      if (this.#run.wasUnguarded) throw new GuardFailed(file, String(guard.failure))
+      return outcome
     } finally {
       guard.tell({ ids: [], graceMs, deadline: null })
       const wasEnded = this.#run?.isEnding
@@ -173,6 +194,8 @@ class CommandRun {
   /** The last deadline that the guard got in time. */
   #deadline: Deadline | null
   #hasStalled = false
+  /** Whether the command was stopped because the guard had failed. */
+  wasUnguarded = false
 
   /** @param deadline the deadline that the guard was given before the command started */
   constructor(child: ChildProcess, pid: number, guard: Guard, options: GuardedOptions, deadline: Deadline | null) {
@@ -232,6 +255,13 @@ class CommandRun {
     this.#killAt = Math.min(now + this.#options.graceMs, this.#deadline?.killAt ?? Number.POSITIVE_INFINITY)
     this.#ended = this.#tree.end(Math.max(0, this.#killAt - now))
     this.#follow()
+  }
+
+  /** Stops the command, since the guard has exited. It does that too after it has stopped a command at its deadline. */
+  loseGuard(): void {
+    this.#tellGuard()
+    this.wasUnguarded = !this.isEnding
+    this.end()
   }
 
   #follow(): void {

@@ -1,6 +1,7 @@
 import { existsSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { decodeUtf8 } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
+import { behindLinks, REPLACED_FILE_ADVICE } from '../input/behind-links.ts'
 import { fileBytes, shownPath } from '../input/value-parsers.ts'
 
 const CURSOR_FILE_BYTES = 1024
@@ -34,8 +35,9 @@ export class CursorFile {
   /** Replaces the file atomically: after a crash it has the old cursor or the new one. */
   private write(text: string): void {
     this.using(() => {
-      writeFileSync(`${this.path}.new`, `${text}\n`, { flush: true })
-      renameSync(`${this.path}.new`, this.path)
+      const path = behindLinks(this.path)
+      writeFileSync(`${path}.new`, `${text}\n`, { flush: true })
+      renameSync(`${path}.new`, path)
     })
   }
 
@@ -43,9 +45,11 @@ export class CursorFile {
     try {
       return use()
     } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException
+      const advice = ['EBUSY', 'EROFS', 'EACCES'].includes(code ?? '') ? `. ${REPLACED_FILE_ADVICE}` : ''
       throw new ParliamentError(
         'USAGE',
-        `--cursor-file ${shownPath(this.path)} cannot be used: ${(cause as Error).message}`,
+        `--cursor-file ${shownPath(this.path)} cannot be used: ${message}${advice}`,
         'none',
         { cause },
       )

@@ -15,6 +15,9 @@ process.title = 'paxon-guard'
 // Ignore signals, since a service manager sends them to all of a service's processes.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']) process.on(signal, () => {})
 
+// Report that we run. The parent may have died already.
+process.stdout.on('error', () => {}).write('\n')
+
 const { ids, starting, graceMs, deadline } = await lastOrder()
 const tree = new ProcessTree(starting === undefined ? ids : await startedWith(starting))
 const leftMs = deadline === null ? graceMs : Math.max(0, deadline.killAt - machineMs())

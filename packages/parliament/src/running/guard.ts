@@ -21,24 +21,36 @@ export const machineMs = (): number => Number(process.hrtime.bigint() / 1_000_00
 const PROGRAM = join(import.meta.dirname, `guard-process${extname(import.meta.filename)}`)
 /** Windows has no SIGSTOP or SIGCONT. */
 const CAN_BE_SUSPENDED = process.platform !== 'win32'
+/** A process that dies of one of these has crashed, and so would its replacement. */
+const CRASHES: readonly unknown[] = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'SIGSEGV', 'SIGSYS', 'SIGTRAP']
 
 /**
  * A watchdog process that stops the command if this process is killed or paused. It is not a child of the command,
  * because a command may wait for all its children. It has its own session, so that a signal to our process group or the
- * command's does not hit it.
+ * command's does not hit it. If it is killed, another takes its place.
  */
 export class Guard {
   #process: ChildProcess
   #order: Order | null = null
   #isDismissed = false
+  readonly #started = Promise.withResolvers<void>()
+  readonly #onFailure: () => void
+  /** Why no process guards any more: it could not start, or has exited by itself. Null until then. */
+  failure: string | null = null
 
-  constructor() {
+  constructor(onFailure: () => void) {
+    this.#onFailure = onFailure
     this.#process = this.#start()
   }
 
-  /** False if the system could not start it. */
-  get isThere(): boolean {
-    return this.#process.pid !== undefined
+  /** Resolves when the process reads its orders, or has failed. */
+  get started(): Promise<void> {
+    return this.#started.promise
+  }
+
+  get #runs(): boolean {
+    const { pid, exitCode, signalCode } = this.#process
+    return pid !== undefined && exitCode === null && signalCode === null
   }
 
   tell(order: Order): void {
@@ -54,7 +66,7 @@ export class Guard {
   async finish(): Promise<void> {
     this.#isDismissed = true
     const child = this.#process
-    if (!this.isThere || child.exitCode !== null || child.signalCode !== null) return
+    if (!this.#runs) return
     child.stdin?.end()
     if (CAN_BE_SUSPENDED) child.kill('SIGCONT')
     await once(child, 'exit')
@@ -63,21 +75,34 @@ export class Guard {
   /** Kills the guard and waits for it, so that no zombie remains in a container whose PID 1 does not reap. */
   async dismiss(): Promise<void> {
     this.#isDismissed = true
-    if (this.isThere && this.#process.kill('SIGKILL'))
-      await new Promise((resolve) => this.#process.once('exit', resolve))
+    if (this.#runs && this.#process.kill('SIGKILL')) await new Promise((resolve) => this.#process.once('exit', resolve))
   }
 
   #start(): ChildProcess {
     // Options such as --inspect and --require are meant for the command.
     const env = { ...process.env, NODE_OPTIONS: '' }
-    const child = spawn(process.execPath, [PROGRAM], { detached: true, env, stdio: ['pipe', 'ignore', 'ignore'] })
-    child.on('error', () => {})
+    const child = spawn(process.execPath, [PROGRAM], { detached: true, env, stdio: ['pipe', 'pipe', 'ignore'] })
+    child.on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (child.pid === undefined) this.#fail(`cannot start (${code})`)
+    })
     child.stdin?.on('error', () => {})
-    child.on('exit', (_, signal) => {
-      if (this.#isDismissed || signal === null) return
-      this.#process = this.#start()
+    child.stdout?.on('data', () => this.#started.resolve())
+    child.on('exit', (code, signal) => {
+      if (this.#isDismissed) return
+      if (signal === null || CRASHES.includes(signal)) return this.#fail(`has exited with ${signal ?? code}`)
+      try {
+        this.#process = this.#start()
+      } catch (error) {
+        return this.#fail(`cannot start (${(error as NodeJS.ErrnoException).code})`)
+      }
       if (this.#order !== null) this.tell(this.#order)
     })
     return child
+  }
+
+  #fail(why: string): void {
+    this.failure = `its guard, the watchdog process ${PROGRAM}, ${why}`
+    this.#started.resolve()
+    this.#onFailure()
   }
 }

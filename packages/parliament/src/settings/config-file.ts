@@ -44,10 +44,19 @@ export function overrideWarnings({ values, origins }: Resolved<Settings>, { conf
     .map((name) => `${variable} is used in place of ${name} in ${config.path}: unset it if it is of another parliament`)
 }
 
-/** Warns about config keys that this command accepts only as flags, and would otherwise silently ignore. */
+/**
+ * Warns about config keys that this command accepts only as flags, and would otherwise silently ignore.
+ * @throws ParliamentError USAGE if such a key asks for a condition
+ */
 export function flagOnlyWarnings(own: Settings, { origins }: Resolved<Settings>, { config }: Sources): string[] {
-  return Object.keys(own)
-    .filter((name) => own[name]?.isFlagOnly === true && origins[name] === 'default' && config?.json[name] != null)
+  const ignored = Object.keys(own).filter((name) => origins[name] === 'default' && config?.json[name] != null)
+  const condition = ignored.find((name) => own[name]?.isFlagOnly === 'strictly' && config?.json[name] !== false)
+  if (condition !== undefined)
+    throw usage(
+      `nothing was written, since this command does not take "${condition}" from ${config?.path}: give the flag --${condition}, or remove it there`,
+    )
+  return ignored
+    .filter((name) => own[name]?.isFlagOnly === true)
     .map((name) => `"${name}" in ${config?.path} has no effect, since this command takes it only as the flag --${name}`)
 }
 

@@ -110,7 +110,7 @@ test('a trial has a secret of its own, its suggested commands work, and its back
     encodeEnvelope({ kind: 'raise', level: 10 }),
     encodeEnvelope({ kind: 'account', after: 0, name: 'billing', terms }),
   ]
-  const old = gzipSync(backupOf({ level: 10 }, decrees))
+  const old = gzipSync(backupOf({ level: 10, parliament: 'c'.repeat(32) }, decrees))
   writeFileSync(terminal.path('nightly.gz'), old)
   const { stdout } = await terminal.run([
     'restore',

@@ -449,6 +449,52 @@ test('--fenced writes only while the lock of the surrounding command is held', a
   await next?.release()
 })
 
+test('import and undo take --fenced, also for a plan that fills its transactions', async () => {
+  const entries = Array.from({ length: 700 }, (_, at) => [`k${at}`, 'new'])
+  writeFileSync(terminal.path('many.json'), JSON.stringify(Object.fromEntries(entries)))
+  const held = await citizen.acquire('deploy')
+  const env = { PARLIAMENT_LOCK: 'deploy', PARLIAMENT_TOKEN: String(held?.token) }
+  const run = (line: string) => terminal.run([...line.split(' '), '--fenced', ...at], { env })
+  const count = async (prefix: string) => (await Array.fromAsync(citizen.list({ prefix }))).length
+  const imports = (to: string) =>
+    ['', ' --sync', ' --if-absent'].map((how, i) => `import many.json --prefix ${to}/${i}/${how}`)
+  const undo = async (key: string) => `undo ${key} --decrees ${(await citizen.put(key, 'x')).decree}`
+  for (const line of [...imports('held'), await undo('held/undone')]) expect(await run(line)).toMatchObject({ code: 0 })
+  await held?.release()
+  for (const line of [...imports('stale'), await undo('stale/kept')])
+    expect(await run(line)).toMatchObject({ code: 1, stderr: expect.stringContaining('deploy') })
+  expect([await count('held/'), await count('stale/')]).toEqual([2_100, 1])
+})
+
+describe('a guard that fails', () => {
+  /** Puts a shell script in place of the guard. */
+  const guardedBy = (script: string) => {
+    const preload = `const processes = require('node:child_process'), { spawn } = processes
+      processes.spawn = (file, args, options) =>
+        /guard/.test(args[0]) ? spawn('sh', ['-c', ${JSON.stringify(script)}], options) : spawn(file, args, options)`
+    writeFileSync(terminal.path('guard.cjs'), preload)
+    return { env: { NODE_OPTIONS: '--require ./guard.cjs' } }
+  }
+
+  test.each(['exit 1', 'ulimit -c 0; kill -ABRT $$'])('by %j at its start lets no command start', async (script) => {
+    const ended = await end(hold('unguarded', 'echo ran', [], guardedBy(script)))
+    expect(ended).toMatchObject({ code: 126, stdout: '', stderr: expect.stringMatching(/cannot be run .*guard/) })
+    expect(await isHeld('unguarded')).toBe(false)
+  })
+
+  test.each(['lock', 'watch'])('later ends the command of %s', async (name) => {
+    const options = guardedBy(`echo; until [ -e ${name}.fails ]; do sleep 0.05; done`)
+    const running = terminal.start([name, 'later', ...at, '--', 'sh', '-c', 'echo "job $$"; exec sleep 60'], options)
+    const job = await jobOf(running)
+    writeFileSync(terminal.path(`${name}.fails`), '')
+    expect(await end(running)).toMatchObject({
+      code: 3,
+      stderr: expect.stringMatching(/sh was ended, since its guard/),
+    })
+    expect([runs(job), await isHeld('later')]).toEqual([false, false])
+  })
+})
+
 test('list, locks and export accept --prefix, as the commands do that change what they show', async () => {
   await citizen.put('tenants-acme', 'gold')
   const held = await citizen.acquire('tenants-acme')

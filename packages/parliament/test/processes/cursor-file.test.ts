@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -50,6 +50,18 @@ test('--after counts only while the file has no cursor', async () => {
   }
 })
 
+test('a link to a file that does not exist yet stays a link, and the file gets the cursor', async () => {
+  const kept = join(cluster.folder, 'kept')
+  rmSync(file, { force: true })
+  symlinkSync('kept', file)
+  const watching = watch('--', 'cat')
+  await watching.line('"state"')
+  await stored((await cluster.citizen().put('a', 'linked')).decree)
+  await watching.stop()
+  expect(realpathSync(file)).toBe(realpathSync(kept))
+  rmSync(file)
+})
+
 test('it says when a cursor has led to a state, and leaves a file with other content alone', async () => {
   const cursor = `p${'f'.repeat(32)}.1`
   writeFileSync(file, `\uFEFF"${cursor}" \r\n`)
@@ -84,6 +96,7 @@ test('a failed run is repeated with growing pauses, also after a restart, before
   await paused(2)
   await watching.stop()
   expect(watching.said).toMatchObject([{ kind: 'state' }, { decree: bad }, { decree: bad }])
+  expect(watching.stderr).toMatch(/--coalesce.*exit with 0/)
   const again = watch(...PICKY)
   await eventually('a failure', () => again.stderr || null)
   rmSync(broken)

@@ -25,6 +25,10 @@ export function guardedLaw(law: Law | DefinedLaw): Law | DefinedLaw {
   return defineLaw({ ...law, commands: Object.fromEntries(commands), ...(law.migrate && { migrate }) })
 }
 
+/** Some builds of Node have no `Temporal`. */
+const NOW: object = globalThis.Temporal?.Now ?? {}
+const CLOCKS = Object.entries(Object.getOwnPropertyDescriptors(NOW))
+
 function guarded(command: string, work: () => unknown): unknown {
   // Throw `Refused`, because only a refusal's message reaches the caller, and the test's author needs to read it.
   const refuse = (what: string, instead: string): never => {
@@ -34,9 +38,11 @@ function guarded(command: string, work: () => unknown): unknown {
   Date.now = () => refuse('Date.now', 'state.time or an argument')
   Math.random = () => refuse('Math.random', 'state.decree or an argument')
   globalThis.Date = new Proxy(RealDate, {
+    apply: () => refuse('Date()', 'state.time or an argument'),
     construct: (target, args, newTarget) =>
       args.length === 0 ? refuse('new Date()', 'an argument') : Reflect.construct(target, args, newTarget),
   })
+  for (const [name] of CLOCKS) Reflect.set(NOW, name, () => refuse(`Temporal.Now.${name}`, 'state.time or an argument'))
   const places: string[] = []
   const leftovers = new Leftovers(({ where }) => places.push(where))
   try {
@@ -50,5 +56,6 @@ function guarded(command: string, work: () => unknown): unknown {
     globalThis.Date = RealDate
     Date.now = now
     Math.random = random
+    for (const [name, { value }] of CLOCKS) Reflect.set(NOW, name, value)
   }
 }
