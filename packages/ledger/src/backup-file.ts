@@ -35,12 +35,14 @@ export interface BackupHead {
   readonly alpha: number
   /** The names of its priests. */
   readonly priests: readonly Name[]
+  /** Where its priests were, so that `adopt` can see whether they still run. */
+  readonly addresses?: readonly string[]
 }
 
 const MAGIC = Buffer.from('PAXONBAK', 'latin1')
 const FORMAT = 1
 const DIGEST_DIGITS = 32
-/** A longer header is treated as damaged. A real one has about 400 bytes, and at most 31 priest names. */
+/** A longer header is treated as damaged. A real one has about 500 bytes, and describes at most 31 priests. */
 const HEAD_BYTES_MAX = 64 * 1024
 
 /** Encodes the start of a backup file. The rest of the file is the snapshot. */
@@ -145,6 +147,7 @@ function readHead(text: string): BackupHead {
     law: { name: asString(law.name), version: asInteger(law.version, 1) },
     alpha: asInteger(json.alpha, 1),
     priests: asArray(json.priests).map(nameFrom),
+    ...(json.addresses !== undefined && { addresses: asArray(json.addresses).map((url) => asString(url)) }),
   }
 }
 

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { asErrno, errorCode, isTemporaryError, replaceFile } from '@paxon/ledger'
 import { fileJson, ParliamentError } from '@paxon/wire'
@@ -97,12 +97,12 @@ export function stoppedFile(folder: string): StoppedNote {
     },
     leave(stopped) {
       try {
-        mkdirSync(folder, { recursive: true, mode: 0o700 })
         // Replace the file atomically. Otherwise a full disk could destroy an earlier note, and leave a truncated one
         // that is read with the wrong exit code.
         replaceFile(path, `${JSON.stringify(stopped)}\n`, 'written')
       } catch {
-        // Ignore: the disk may be what has failed. Only the exit code then reports the stop.
+        // The disk may be what has failed, and only the exit code then reports the stop. A folder that has vanished is
+        // not made again, since `mv` would put the moved one inside it.
       }
     },
     remove: () => rmSync(path, { force: true, recursive: true }),

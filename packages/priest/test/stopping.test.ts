@@ -211,7 +211,13 @@ describe('STOPPED.json', () => {
   })
   afterEach(() => rmSync(folder, { recursive: true }))
 
-  test('is written into a folder that may not exist yet, and can be removed', () => {
+  test('does not bring back a folder that has vanished', () => {
+    stoppedFile(join(folder, 'data', 'alpha')).leave({ exit: EXIT_LEDGER, why: 'the page was moved' })
+    expect(fs.readdirSync(folder)).toEqual([])
+  })
+
+  test('is written, and can be removed', () => {
+    mkdirSync(join(folder, 'alpha'))
     const note = stoppedFile(join(folder, 'alpha'))
     expect(note.read()).toBeNull()
     note.leave({ exit: EXIT_LEDGER, why: 'the disk' })

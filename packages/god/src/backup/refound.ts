@@ -150,6 +150,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     priests: executor.membership.seats.map(({ name }) => nameOf(name)),
     isComplete: found.isMajority,
     parliament: founding.parliament,
+    addresses: [...new Set(addresses.map(([, { peer }]) => peer))],
     predecessors: joinedPredecessors(
       [founding.parliament],
       ...remains.map(({ folder }) => predecessorsIn(disk, folder, founding.parliament)),

@@ -47,12 +47,12 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
   const source = new BackupSource(file)
   try {
-    const { parliament, decree, law, alpha, bytes, priests: oldNames } = await source.head()
+    const { parliament, decree, law, alpha, bytes, priests: oldNames, addresses = [] } = await source.head()
     const names = priests === undefined ? oldNames : priestNames(priests)
     const old = { snapshot: source.snapshot(onRead), bytes, law, alpha, lastNumber: decree, priests: oldNames }
     const island = await writeIslandWith(
       // A restore may be a rehearsal, so only `adopt` records that it replaces the old parliament.
-      { ...old, parliament, isComplete: false, predecessors: [] },
+      { ...old, parliament, addresses, isComplete: false, predecessors: [] },
       { dir: resolve(dir), names, endLeases, secrets, above, secretName },
       { ...nodeIslandWriter(), ...definedOf(given) },
     )

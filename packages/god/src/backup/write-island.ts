@@ -34,6 +34,8 @@ export interface OldState extends Pick<Founding, 'parliament' | 'law' | 'alpha'>
   readonly priests: readonly Name[]
   /** Whether the state is known to have every decree that the old parliament passed. */
   readonly isComplete: boolean
+  /** The addresses of the old priests, as far as they are known. */
+  readonly addresses: readonly string[]
   /** The parliaments whose priests must stop if they meet the new one. */
   readonly predecessors: readonly string[]
 }
@@ -154,7 +156,8 @@ export async function writeIslandWith(
       if (old.predecessors.length > 0)
         for (const name of names) await recordPredecessors(disk, join(folder, name), parliament, old.predecessors)
       if (secretName !== undefined) await writeText(disk, join(folder, secretName), `${randomHex(32)}\n`)
-      await writeText(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament }))
+      const origin = { parliament: old.parliament, addresses: old.addresses }
+      await writeText(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament, origin }))
     })
   } catch (error) {
     if (error instanceof RangeError || (error instanceof ParliamentError && error.code === 'USAGE')) throw error

@@ -27,6 +27,8 @@ export interface IslandRecord {
    * been none.
    */
   readonly rollAt?: number
+  /** @internal The parliament whose state `restore` or `refound` has used, and the addresses of its priests. */
+  readonly origin?: { readonly parliament: string; readonly addresses: readonly string[] }
 }
 
 /** The address on which god and the priests of an island listen: they are reached from this machine only. */
@@ -166,7 +168,7 @@ export const portOf = (url: string): number => Number(/^ws:\/\/[^/]+:(\d+)\/?$/.
 
 /** @throws RangeError whose message completes a sentence about the file, such as "has no priests" */
 function parse(json: unknown): IslandRecord {
-  const { parliament, god, pid, priests, rollAt } = fieldsOf(json)
+  const { parliament, god, pid, priests, rollAt, origin } = fieldsOf(json)
   if (!isTextOrNull(parliament)) throw wrongField('parliament', parliament)
   if (!isUrl(god)) throw wrongField('god', god)
   if (!isPidOrNull(pid)) throw wrongField('pid', pid)
@@ -174,7 +176,20 @@ function parse(json: unknown): IslandRecord {
   const parsed = priests.map(parsePriest)
   if (new Set(parsed.map(({ name }) => name)).size !== parsed.length) throw new RangeError('names a priest twice')
   if (rollAt !== undefined && !Number.isSafeInteger(rollAt)) throw wrongField('rollAt', rollAt)
-  return { parliament, god, pid, priests: parsed, ...(rollAt === undefined ? {} : { rollAt: Number(rollAt) }) }
+  return {
+    parliament,
+    god,
+    pid,
+    priests: parsed,
+    ...(rollAt !== undefined && { rollAt: Number(rollAt) }),
+    ...(origin !== undefined && { origin: parseOrigin(origin) }),
+  }
+}
+
+function parseOrigin(json: unknown): NonNullable<IslandRecord['origin']> {
+  const { parliament, addresses } = fieldsOf(json)
+  if (typeof parliament !== 'string' || !Array.isArray(addresses)) throw wrongField('origin', json)
+  return { parliament, addresses: addresses.filter(isUrl) }
 }
 
 function parsePriest(json: unknown): IslandPriest {

@@ -1,4 +1,5 @@
 import { constants } from 'node:os'
+import { dirname } from 'node:path'
 import { ParliamentError } from '@paxon/wire'
 
 /**
@@ -192,6 +193,14 @@ export async function writeText(disk: Disk, path: string, text: string): Promise
   } finally {
     file.close()
   }
+}
+
+/**
+ * Creates a missing folder, but not its parent. If somebody has moved a priest's folder and we made it again, `mv` would
+ * put the moved one inside it.
+ */
+export function makeSubfolder(disk: Disk, folder: string): void {
+  if (disk.list(folder) === null && disk.list(dirname(folder)) !== null) disk.makeFolder(folder)
 }
 
 /** Removes a file, ignoring errors. For files that the next open of the ledger tries to remove again. */

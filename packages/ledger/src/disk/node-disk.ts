@@ -191,6 +191,8 @@ class NodeFile implements DiskFile {
   private readonly disk: Disk
   /** Where {@link isAt} has last found this file and when, and since when it has seen that state of the folder. */
   private found: { path: string; at: number; folder: fs.Stats; since: number } | null = null
+  /** The file's modification time before the first write; null if there has been no write. */
+  private firstTimeMs: number | null = null
 
   constructor(fd: number, disk: Disk) {
     this.fd = fd
@@ -198,6 +200,7 @@ class NodeFile implements DiskFile {
   }
 
   write(bytes: Uint8Array, offset: number): number {
+    this.firstTimeMs ??= fs.fstatSync(this.fd).mtimeMs
     return fs.writeSync(this.fd, bytes, 0, bytes.length, offset)
   }
 
@@ -240,7 +243,21 @@ class NodeFile implements DiskFile {
   }
 
   close(): void {
+    if (this.firstTimeMs !== null) this.advanceTime(this.firstTimeMs)
     closeDescriptor(this.fd)
+  }
+
+  /**
+   * Moves the modification time into a second that it has never had. rsync takes a file for unchanged if its size and
+   * that second are the same, and a write does not change a page's size. A second `rsync` would miss the last writes.
+   */
+  private advanceTime(firstTimeMs: number): void {
+    try {
+      const { atime, mtimeMs } = fs.fstatSync(this.fd)
+      fs.futimesSync(this.fd, atime, Math.floor(Math.max(firstTimeMs, mtimeMs) / 1_000) + 1)
+    } catch {
+      // Only the owner may set the time, and the file's content does not depend on it.
+    }
   }
 }
 

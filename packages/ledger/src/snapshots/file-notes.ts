@@ -1,4 +1,13 @@
-import { asBuffer, asErrno, type Disk, errorCode, readLaterOrAgain, removeIfThere, writeAll } from '../disk/disk.ts'
+import {
+  asBuffer,
+  asErrno,
+  type Disk,
+  errorCode,
+  makeSubfolder,
+  readLaterOrAgain,
+  removeIfThere,
+  writeAll,
+} from '../disk/disk.ts'
 import { FrameBuffer, frameAt } from '../file/checksummed-frame.ts'
 import type { FileOperationQueue } from '../file/next-page.ts'
 
@@ -169,7 +178,7 @@ export class FileNotes {
   private write(part: Part, lines: Buffer): void {
     const { disk, folder } = this.options
     const store = (end: (error: unknown) => void): void => {
-      if (disk.list(folder) === null) disk.makeFolder(folder)
+      makeSubfolder(disk, folder)
       const frames = new FrameBuffer()
       frames.add(headOf(part), [lines])
       const file = disk.create(`${folder}/${part.name}`)

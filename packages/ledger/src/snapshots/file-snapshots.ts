@@ -6,6 +6,7 @@ import {
   asErrno,
   type Disk,
   type DiskFile,
+  makeSubfolder,
   noSpaceError,
   readLaterOrAgain,
   removeIfThere,
@@ -492,7 +493,7 @@ class FileWriter implements SnapshotWriter {
   private open(): DiskFile {
     const { disk, folder, path } = this.options
     if (this.offset > 0) return disk.reopen(path)
-    if (disk.list(folder) === null) disk.makeFolder(folder)
+    makeSubfolder(disk, folder)
     return disk.create(path)
   }
 }

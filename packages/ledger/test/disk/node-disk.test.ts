@@ -24,6 +24,23 @@ async function opened(folder?: string, disk?: NodeDisk): Promise<Extract<OpenRes
   return result.ledger
 }
 
+test('a file that keeps its size is closed with a time by which rsync sees each change', () => {
+  const [disk, path] = [new NodeDisk(), `${root}/page`]
+  const second = () => Math.floor(fs.statSync(path).mtimeMs / 1_000)
+  let copiedAt = 0
+  for (const open of [() => disk.create(path), () => disk.reopen(path)]) {
+    const file = open()
+    file.write(bytesOf('a'), 0)
+    copiedAt = Math.max(copiedAt, second())
+    file.write(bytesOf('b'), 0)
+    file.close()
+    expect(second()).toBeGreaterThan(copiedAt)
+    copiedAt = second()
+  }
+  disk.reopen(path).close()
+  expect(second()).toBe(copiedAt)
+})
+
 test("new files and folders are their owner's alone, and those that exist keep their modes", () => {
   const disk = new NodeDisk()
   fs.chmodSync(root, 0o755)

@@ -83,8 +83,7 @@ export async function adoptFolder(adoption: Adoption) {
       fs.rmSync(next, { recursive: true, force: true })
       if (hasSeat) copyTree(join(restored, me.name), next)
       else disk.makeFolder(next)
-      const replaced = joinedPredecessors(old.replaced, predecessorsIn(disk, next, beginning.parliament))
-      if (hasSeat && replaced.length > 0) await recordPredecessors(disk, next, beginning.parliament, replaced)
+      if (hasSeat) await recordPredecessors(disk, next, beginning.parliament, old.replaced)
       settle(next, owner)
       if (hasSeat && !hasWholeState(next))
         throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
@@ -246,34 +245,42 @@ function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
 }
 
 /**
- * Returns the parliaments that the restored one replaces on this machine, whose priests stop if they meet it. The last
- * one that ran here may be in a folder that was moved aside, if an earlier `adopt` was cut off or is being redone.
+ * Returns the parliaments that the restored one replaces, whose priests stop if they meet it: the one whose state it
+ * has, and those that have run on this machine. The last of these may be in a folder that was moved aside, if an earlier
+ * `adopt` was cut off or is being redone.
+ *
+ * A parliament that still has a president is not replaced, since this machine is then used for a rehearsal, or is a
+ * clone.
  */
-async function oldParliamentsAt(own: string, beginning: Beginning, adoption: Adoption) {
+async function oldParliamentsAt(own: string, beginning: Beginning, { restored, me, access, answerMs }: Adoption) {
   const folders = [own, ...foldersAside(own)]
   const lastRun = folders.findIndex((folder) => parliamentIn(disk, folder) !== null && unusedIn(folder) === null)
-  const asked = folders.slice(0, Math.max(0, lastRun) + 1).map((folder) => oldParliamentIn(folder, beginning, adoption))
-  const old = await Promise.all(asked)
-  return { replaced: old.flatMap(({ replaced }) => replaced), runsAt: old.find(({ runsAt }) => runsAt)?.runsAt ?? null }
+  const here = folders.slice(0, Math.max(0, lastRun) + 1).flatMap((folder) => oldParliamentIn(folder) ?? [])
+  const origin = readIsland(restored)?.origin
+  const recorded = predecessorsIn(disk, join(restored, me.name), beginning.parliament)
+  const old = [...here, { ids: [origin?.parliament ?? [], recorded].flat(), urls: origin?.addresses ?? [] }].filter(
+    ({ ids }) => ids[0] !== beginning.parliament,
+  )
+  const ids = joinedPredecessors(...old.map(({ ids }) => ids))
+  const answers = await Promise.all(
+    [...new Set(old.flatMap(({ urls }) => urls))].map(async (url) => {
+      const answer = await askPatiently(url, access, answerMs)
+      return { url, presided: statusIn(answer)?.president == null ? null : answer.welcome?.parliament }
+    }),
+  )
+  return {
+    replaced: ids.filter((id) => !answers.some(({ presided }) => presided === id)),
+    runsAt: answers.find(({ presided }) => ids.some((id) => id === presided))?.url ?? null,
+  }
 }
 
-/**
- * Returns the parliament in `own` and its predecessors. None is replaced if that one still has a president at another
- * address, since this machine is then used for a rehearsal, or is a clone.
- */
-async function oldParliamentIn(own: string, beginning: Beginning, { access, answerMs }: Adoption) {
-  const { founding, addresses } = readLedger(disk, own)?.durableState ?? {}
-  const parliament = founding?.parliament ?? parliamentIn(disk, own)
-  if (parliament === null || parliament === beginning.parliament) return { replaced: [], runsAt: null }
-  const urls = new Set([...(addresses?.values() ?? [])].map(({ peer }) => peer))
-  const answers = await Promise.all(
-    [...urls].map(async (url) => ({ url, ...(await askPatiently(url, access, answerMs)) })),
-  )
-  const running = answers.find(
-    (answer) => answer.welcome?.parliament === parliament && statusIn(answer)?.president != null,
-  )
-  if (running !== undefined) return { replaced: [], runsAt: running.url }
-  return { replaced: [parliament, ...predecessorsIn(disk, own, parliament)], runsAt: null }
+/** Returns the parliament in `folder`, followed by its predecessors, and the addresses of its priests. */
+function oldParliamentIn(folder: string) {
+  const { founding, addresses } = readLedger(disk, folder)?.durableState ?? {}
+  const parliament = founding?.parliament ?? parliamentIn(disk, folder)
+  if (parliament === null) return null
+  const urls = [...(addresses?.values() ?? [])].map(({ peer }) => peer)
+  return { ids: [parliament, ...predecessorsIn(disk, folder, parliament)], urls }
 }
 
 /**

@@ -5,7 +5,7 @@ import { restore } from '@paxon/god'
 import { NodeDisk, predecessorsIn } from '@paxon/ledger'
 import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
-import { backupOf } from '../../../../testing/god/backups.ts'
+import { backupOf, PARLIAMENT } from '../../../../testing/god/backups.ts'
 import { run } from '../../src/index.ts'
 import { tlsFilesFrom } from '../../src/reloading/certificates.ts'
 import { adoptFolder } from '../../src/serving/adopt.ts'
@@ -123,7 +123,7 @@ test('it records the parliaments that it replaces, whose priests stop when they 
   const { parliament } = await restore({ file: backupOf(), dir: at('restored'), priests: ['alpha'] })
   expect(predecessorsIn(new NodeDisk(), at('restored/alpha'), parliament)).toEqual([])
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)
-  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old])
+  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old, PARLIAMENT])
 
   const [beta, gamma] = await Promise.all([start('beta', 'old'), start('gamma', 'old')])
   await beta.citizen.put('shape', 'round', WAIT)
@@ -145,12 +145,32 @@ test('it records no predecessor that still has a president, until it is run agai
   const access = accessWith(at('charter/secret'), (await tlsFilesFrom({ 'tls-ca': at('charter/ca.crt') })).tls)
   const clone = { restored: at('restored'), dir: at('other-disk'), me, founders: [], access, answerMs: DEADLINE_MS }
   expect(await adoptFolder(clone)).toMatchObject({ hasSeat: true, oldRunsAt: expect.stringContaining('127.0.0.1') })
-  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), parliament)).toEqual([])
+  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), parliament)).toEqual([PARLIAMENT])
 
   await stopAll()
   const { parliament: second } = await restoreTo('second', 1.8e12)
   expect(await adoptFolder({ ...clone, restored: at('second') })).toMatchObject({ oldRunsAt: null })
-  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), second)).toEqual([parliament, old])
+  expect(predecessorsIn(new NodeDisk(), at('other-disk/alpha'), second)).toEqual([parliament, PARLIAMENT, old])
+})
+
+test('on an empty disk it records the parliament of the backup, unless it reaches its president', async () => {
+  const { at, restoreTo, start } = await desk(3)
+  const { parliament: old } = await restoreTo('old', 1.6e12)
+  const [beta] = await Promise.all([start('beta', 'old'), start('gamma', 'old')])
+  await beta.citizen.put('shape', 'round', WAIT)
+  const file = Buffer.concat(await Array.fromAsync(beta.citizen.backup(WAIT), (piece) => piece.slice()))
+  const me = { name: nameOf('alpha'), host: '127.0.0.1', port: 1, url: 'wss://127.0.0.1:1' }
+  const access = accessWith(at('charter/secret'), (await tlsFilesFrom({ 'tls-ca': at('charter/ca.crt') })).tls)
+  const adoptInto = async (dir: string) => {
+    fs.mkdirSync(at(dir))
+    const restored = at(`for-${dir}`)
+    const { parliament } = await restore({ file, dir: restored, priests: ['alpha'] })
+    const { oldRunsAt } = await adoptFolder({ restored, dir: at(dir), me, founders: [], access, answerMs: DEADLINE_MS })
+    return [oldRunsAt, predecessorsIn(new NodeDisk(), at(`${dir}/alpha`), parliament)]
+  }
+  expect(await adoptInto('beside')).toEqual([expect.stringContaining('127.0.0.1'), []])
+  await stopAll()
+  expect(await adoptInto('afterwards')).toEqual([null, [old]])
 })
 
 test('cut off between its two renames, a second call records the predecessor all the same', async () => {
@@ -162,7 +182,7 @@ test('cut off between its two renames, a second call records the predecessor all
   const call = () => adopt('alpha', 'restored')
   expect(await failing('EIO', (paths) => /alpha\.unfinished \S+\/alpha$/.test(paths), call)).toMatch(/^2.*EIO/)
   expect(await call()).toMatch(/^0/)
-  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old])
+  expect(predecessorsIn(new NodeDisk(), at('alpha/alpha'), parliament)).toEqual([old, PARLIAMENT])
 })
 
 test('after a lost disk, another priest shows that the copy has run, even one that is alone', async () => {
