@@ -27,6 +27,8 @@
  */
 
 export { DIGESTS, FORWARDED_REPLIES } from './carrier.ts'
+export { cloneStop, stopInForce } from './data-folder/stops.ts'
+export { successorIn } from './data-folder/succession.ts'
 export { type Environment, nodeEnvironment } from './environment.ts'
 export * from './god/god-link.ts'
 export type { Bearer, CallerRecord, HttpCounts, HttpDoor, HttpHost } from './http-host.ts'
@@ -40,7 +42,9 @@ export * from './priest.ts'
 export {
   checkLeaving,
   HOLD_ADVICE,
+  isStopId,
   lawObjection,
+  liftFrom,
   OPTIONS as PRIEST_OPTIONS,
   type OwnGod,
   type PriestOptions,

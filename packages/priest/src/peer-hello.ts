@@ -2,7 +2,6 @@ import type { Opened } from '@paxon/ledger'
 import type { CloseReason } from '@paxon/messenger'
 import type { Address, Birth, Founding, Identity, Name, PeerLedger, PeerMet } from '@paxon/synod'
 import { CLOSE, type PeerHello } from '@paxon/wire'
-import { REPLACED } from './data-folder/succession.ts'
 
 export interface HelloFacts {
   /** The feature level that the parliament has reached, and the highest one that this priest supports. */
@@ -16,7 +15,6 @@ export interface HelloFacts {
   /** Number of the ledger's last synced batch. */
   readonly batch: number
   readonly founding: Founding | null
-  readonly predecessors?: readonly string[]
   readonly law: { readonly name: string; readonly version: number }
   readonly knownBatches: KnownBatches
   readonly addresses: ReadonlyMap<Name, Address>
@@ -33,7 +31,6 @@ export function helloOf({
   life,
   batch,
   founding,
-  predecessors = [],
   law,
   knownBatches,
   addresses,
@@ -50,7 +47,6 @@ export function helloOf({
     incarnation: me.incarnation,
     birth: me.birth,
     founding: founding === null ? null : { ...founding, roll: [...founding.roll] },
-    ...(predecessors.length > 0 && { predecessors: [...predecessors] }),
     law: { name: law.name, version: law.version },
     alpha: founding?.alpha ?? null,
     start,
@@ -70,8 +66,6 @@ export interface CheckFacts {
   readonly founding: Founding | null
   /** Whether this identity is a voting member of the roll. */
   readonly isSeated: (who: Identity) => boolean
-  /** Whether this priest's parliament has replaced that one, and has a president. */
-  readonly hasReplaced: (parliament: string) => boolean
   /** Whether this priest has voted to found a different parliament. */
   readonly hasVotedAgainst: (founding: Founding) => boolean
   readonly law: { readonly name: string; readonly version: number }
@@ -86,7 +80,6 @@ export interface CheckFacts {
 export function checkPeerHello(hello: PeerHello, connected: Identity | null, facts: CheckFacts): CloseReason | null {
   const refused = (reason: string): CloseReason => ({ code: CLOSE.WRONG_PARLIAMENT, reason })
   const { founding, law } = facts
-  if (hello.founding !== null && facts.hasReplaced(hello.founding.parliament)) return REPLACED
   if (founding !== null && hello.founding !== null && hello.founding.parliament !== founding.parliament) {
     return refused(
       `${hello.name} belongs to parliament ${hello.founding.parliament}, this priest to ${founding.parliament}`,

@@ -49,12 +49,13 @@ const FILE = 'STOPPED.json'
 export interface Stopped {
   readonly exit: number
   readonly why: string
+  /** If the folder's parliament was replaced, or the folder is a clone: the id for the option `lift`. */
+  readonly id?: string
+  /** If the folder is a clone: the state of its ledger. The stop is void once the ledger has another state. */
+  readonly ledger?: string
 }
 
-/**
- * Records that a priest has stopped itself after a failure. While the note exists, the priest starts only with the
- * option `resume`.
- */
+/** Records why a priest has stopped itself. While the note exists, a start needs the option `resume` or `lift`. */
 export interface StoppedNote {
   /**
    * @throws ParliamentError USAGE: the note is temporarily unreadable, for example because no file descriptor is left
@@ -97,6 +98,8 @@ export function stoppedFile(folder: string): StoppedNote {
     },
     leave(stopped) {
       try {
+        // `resume` overrides a failure, so a failure must not replace a stop that needs `lift`.
+        if (stopped.exit !== EXIT_USAGE && this.read()?.exit === EXIT_USAGE) return
         // Replace the file atomically. Otherwise a full disk could destroy an earlier note, and leave a truncated one
         // that is read with the wrong exit code.
         replaceFile(path, `${JSON.stringify(stopped)}\n`, 'written')
@@ -125,7 +128,12 @@ function parse(bytes: Uint8Array): Stopped {
   try {
     const json = fileJson(bytes)
     if (typeof json === 'object' && json !== null && 'exit' in json && 'why' in json) {
-      return { exit: Number(json.exit), why: String(json.why) }
+      return {
+        exit: Number(json.exit),
+        why: String(json.why),
+        ...('id' in json && { id: String(json.id) }),
+        ...('ledger' in json && { ledger: String(json.ledger) }),
+      }
     }
   } catch {
     // Treat invalid JSON like JSON without these fields.
@@ -136,7 +144,7 @@ function parse(bytes: Uint8Array): Stopped {
 /** Thrown when STOPPED.json prevents a start. Its message repeats the original failure and says what to do. */
 export class StoppedBeforeError extends ParliamentError {
   constructor({ exit, why }: Stopped) {
-    // A priest whose parliament was replaced leaves a note with `EXIT_USAGE`, which has its own advice.
+    // A note with `EXIT_USAGE` has its own advice.
     const code = exit === EXIT_USAGE ? 'USAGE' : exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
     const advice = code === 'USAGE' ? '' : '; find out why, then start it with the option `resume`'
     super(code, `this priest stopped before: ${why}${advice}`)

@@ -35,6 +35,8 @@ export const peerHelloSchema = object({
   founding: foundingSchema.nullable(),
   /** The parliaments that the sender's has replaced, by `refound` or `adopt`. Omitted if it knows of none. */
   predecessors: z.array(parliamentSchema).max(64).optional(),
+  /** The ids of the stops that an operator has lifted for the sender's parliament. Omitted if it knows of none. */
+  lifted: z.array(parliamentSchema).max(64).optional(),
   law: lawSchema,
   /** Describes a user-defined law. Omitted with the built-in law (docs/internals/LAWS.md). */
   ownLaw: object({

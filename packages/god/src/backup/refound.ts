@@ -20,7 +20,7 @@ import {
   type Disk,
   doubtedLedgersIn,
   isFileError,
-  joinedPredecessors,
+  joinedIds,
   type LedgerFolders,
   type LedgerReading,
   predecessorsIn,
@@ -151,7 +151,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     isComplete: found.isMajority,
     parliament: founding.parliament,
     addresses: [...new Set(addresses.map(([, { peer }]) => peer))],
-    predecessors: joinedPredecessors(
+    predecessors: joinedIds(
       [founding.parliament],
       ...remains.map(({ folder }) => predecessorsIn(disk, folder, founding.parliament)),
     ),

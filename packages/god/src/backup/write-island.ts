@@ -9,7 +9,7 @@ import {
   IGNORE_FILE,
   isDiskFullError,
   NodeDisk,
-  recordPredecessors,
+  recordIds,
   writeText,
 } from '@paxon/ledger'
 import { birthOf, type Founding, type Name } from '@paxon/synod'
@@ -154,7 +154,8 @@ export async function writeIslandWith(
       if (disk.freeBytes(folder) < neededBytes) throw refusal('its disk is too full', noRoom)
       await writeLedgers(folder, { founding, decree, snapshot: first.pieces }, options)
       if (old.predecessors.length > 0)
-        for (const name of names) await recordPredecessors(disk, join(folder, name), parliament, old.predecessors)
+        for (const name of names)
+          await recordIds('predecessors', disk, join(folder, name), parliament, old.predecessors)
       if (secretName !== undefined) await writeText(disk, join(folder, secretName), `${randomHex(32)}\n`)
       const origin = { parliament: old.parliament, addresses: old.addresses }
       await writeText(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament, origin }))

@@ -1,5 +1,7 @@
+import { LATEST_LEVEL } from '@paxon/law'
 import { predecessorsIn, SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
+import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
 import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.ts'
@@ -57,11 +59,11 @@ async function backupBy(island: Island, citizen: ReturnType<typeof citizenOf>): 
 }
 
 /** Three priests that have passed a write, and are all down, as is their god. */
-async function stopped() {
+async function stopped(options = {}) {
   const island = new Island('alpha', 'beta', 'gamma')
   const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
   const god = island.god()
-  for (const host of [alpha, beta, gamma]) void host.start()
+  for (const host of [alpha, beta, gamma]) void host.start(options)
   const writer = citizenOf(island, island.names)
   await settled(island, writer.put('colour', 'blue'))
   const file = await backupBy(island, writer)
@@ -73,12 +75,12 @@ async function stopped() {
 
 /** The reason with which a successor rejects an old priest. Other releases must go on recognising it. */
 const REPLACED = 'this parliament has been replaced'
-const REPLACED_BY_ALPHA = { code: 'USAGE', message: expect.stringMatching(/has been replaced.*alpha now runs/) }
+const REPLACED_BY_ALPHA = { code: 'USAGE', message: expect.stringMatching(/has been replaced.*runs at ws:\/\/alpha/) }
 
 describe('old priests that return', () => {
-  test('stop after a refound, stay stopped, and run again only with `resume`', async () => {
+  test('stop after a refound, stay stopped, and run again only with the id of that stop', async () => {
     const { island, alpha, beta, gamma, desk } = await stopped()
-    await desk.refound([alpha], { priests: ['alpha'] })
+    const { parliament: id } = await desk.refound([alpha], { priests: ['alpha'] })
     desk.install(alpha)
     void alpha.start()
     await island.until(() => alpha.status.president !== null)
@@ -88,11 +90,86 @@ describe('old priests that return', () => {
     expect(alpha.isUp).toBe(true)
 
     alpha.kill()
-    await expect(settled(island, beta.start())).rejects.toMatchObject(REPLACED_BY_ALPHA)
+    for (const options of [{}, { resume: true }, { lift: ['0'.repeat(32)] }])
+      await expect(settled(island, beta.start(options))).rejects.toMatchObject(REPLACED_BY_ALPHA)
+    expect(gamma.note.stopped).toMatchObject({ exit: 2, id, why: expect.stringContaining(id) })
     void alpha.start()
-    for (const host of [beta, gamma]) void host.start({ resume: true })
+    for (const host of [beta, gamma]) void host.start({ lift: [id] })
     await island.pass(3_000)
     expect(await settled(island, citizenOf(island, ['beta']).get('colour'))).toMatchObject({ value: 'blue' })
+  })
+
+  test('are never stopped again by a successor whose stop was lifted, but by the next one', async () => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    const { parliament: id } = await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    for (const host of [alpha, beta]) void host.start()
+    await island.until(() => beta.end !== null)
+    alpha.kill()
+    // Gamma has not met the successor, and hears of the lift from beta.
+    void beta.start({ lift: [id] })
+    void gamma.start()
+    await settled(island, citizenOf(island, ['beta']).put('colour', 'red'))
+    for (const host of [beta, gamma]) host.kill()
+    for (const host of [alpha, gamma]) void host.start()
+    await island.pass(3_000)
+    void beta.start()
+    await island.pass(5_000)
+    expect([alpha.status.president, beta.isUp, gamma.isUp]).toEqual(['alpha', true, true])
+
+    for (const host of [alpha, beta, gamma]) host.kill()
+    const second = await desk.refound([beta], { priests: ['alpha'] })
+    desk.install(alpha)
+    void alpha.start()
+    void beta.start({ lift: [id] })
+    await island.until(() => beta.note.stopped !== null)
+    expect(beta.note.stopped?.id).toBe(second.parliament)
+  })
+
+  test('stop although they speak no version of the successor', async () => {
+    const older = { latestLevel: LATEST_LEVEL - 1 }
+    const { island, alpha, beta, desk } = await stopped(older)
+    await desk.refound([alpha], { priests: ['alpha'] })
+    desk.install(alpha)
+    void alpha.start()
+    await island.until(() => alpha.status.level === LATEST_LEVEL)
+    void beta.start(older)
+    await island.until(() => beta.end !== null)
+    expect(beta.end).toMatchObject(REPLACED_BY_ALPHA)
+  })
+
+  test('stop although the successor has another name at the address of their peer', async () => {
+    const { island, alpha, beta, desk } = await stopped()
+    const delta = new Host(island, nameOf('delta'), 'alpha')
+    await desk.refound([alpha], { priests: ['delta'] })
+    desk.install(delta)
+    void delta.start({ advertise: `ws://alpha:${PORT}` })
+    void beta.start()
+    await island.until(() => beta.end !== null)
+    expect(beta.end).toMatchObject(REPLACED_BY_ALPHA)
+  })
+
+  test.each([
+    ['stop at the address of the standby, also after a long time', 'delta', 700_000, true],
+    ['go on at the address of another learner', 'epsilon', 0, false],
+  ])('%s', async (_, standby, cutOffMs, stops) => {
+    const { island, alpha, beta, gamma, desk } = await stopped()
+    const [old, delta, god] = [[alpha, beta, gamma], island.host('delta'), island.god([])]
+    for (const host of old) void host.start({ standby })
+    void delta.start({ noSeat: true })
+    await island.until(() => delta.status.president !== null)
+    await island.pass(2_000)
+    for (const each of [god, delta]) each.kill()
+    await island.pass(cutOffMs)
+    for (const host of old) host.kill()
+    await desk.refound([delta], { priests: ['delta'] })
+    desk.install(delta)
+    void delta.start()
+    await island.until(() => delta.status.president !== null)
+    for (const host of old) void host.start({ standby })
+    await island.until(() => old.every(({ log }) => log.some((line) => line.includes(REPLACED))))
+    await island.pass(3_000)
+    expect(old.map(({ isUp }) => !isUp)).toEqual([stops, stops, stops])
   })
 
   test('stop although `resume` has started them after a failure of their disks', async () => {

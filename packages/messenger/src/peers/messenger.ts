@@ -33,6 +33,11 @@ export interface MessengerOptions {
    * name, and accepting the hello disconnects `heard`. After a rejection, `heard` stays only if it answers a ping.
    */
   readonly refusalOf: (hello: PeerHello, heard: Identity | null) => CloseReason | null
+  /**
+   * Returns the reason to reject a dialler's hello before anything else is checked, or null. The dialler gets this
+   * reason although it speaks no common version, or has dialled another name.
+   */
+  readonly dismissalOf?: (hello: PeerHello) => CloseReason | null
   /** Called after a handshake: this priest can then send to the peer (`out`), or receive from it (`in`). */
   readonly onConnected: (hello: PeerHello, direction: Direction) => void
   /**
@@ -41,11 +46,8 @@ export interface MessengerOptions {
    * peer's process is gone.
    */
   readonly onLost: (name: Name, refused: boolean) => void
-  /**
-   * Called when the process at a peer's address closes the connection in answer to this priest's hello. That hello
-   * names the peer, so no process with another name judges it.
-   */
-  readonly onRejected?: (name: Name, reason: CloseReason) => void
+  /** Called when the process at `url` closes the connection in answer to this priest's hello. */
+  readonly onRejected?: (url: string, reason: CloseReason) => void
   /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
   readonly onFault: (fault: Fault) => void
@@ -61,6 +63,7 @@ const OPTIONS: OptionNames<MessengerOptions> = {
   me: true,
   hello: true,
   refusalOf: true,
+  dismissalOf: true,
   onConnected: true,
   onLost: true,
   onRejected: true,
@@ -101,6 +104,7 @@ export class Messenger {
       limits: this.limits,
       me,
       hello,
+      dismissalOf: (theirs) => options.dismissalOf?.(theirs) ?? null,
       refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => this.metIncoming(theirs),
       onFrame,
@@ -156,6 +160,10 @@ export class Messenger {
   flush(): void {
     const encoder = new FrameEncoder()
     for (const peer of this.outgoing.values()) peer.queue?.flush(encoder)
+  }
+
+  addressOf(name: Name): string | undefined {
+    return this.addresses.get(name)
   }
 
   /** Whether the outgoing connection to the peer is established. */
@@ -285,7 +293,7 @@ export class Messenger {
       refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => onMet(theirs, 'out'),
       onLost: (refused) => onLost(peer, refused),
-      onRejected: (reason) => this.options.onRejected?.(peer, reason),
+      onRejected: (reason) => this.options.onRejected?.(url, reason),
       onRoundTrip: (ms) => this.options.onRoundTrip?.(peer, ms),
       onFault,
     })

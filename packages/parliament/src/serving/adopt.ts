@@ -5,12 +5,12 @@ import {
   asErrno,
   checkSnapshots,
   IGNORE_FILE,
-  joinedPredecessors,
+  joinedIds,
   NodeDisk,
   parliamentIn,
   predecessorsIn,
   readLedger,
-  recordPredecessors,
+  recordIds,
   syncNames,
 } from '@paxon/ledger'
 import { isLoopback } from '@paxon/messenger'
@@ -83,7 +83,7 @@ export async function adoptFolder(adoption: Adoption) {
       fs.rmSync(next, { recursive: true, force: true })
       if (hasSeat) copyTree(join(restored, me.name), next)
       else disk.makeFolder(next)
-      if (hasSeat) await recordPredecessors(disk, next, beginning.parliament, old.replaced)
+      if (hasSeat) await recordIds('predecessors', disk, next, beginning.parliament, old.replaced)
       settle(next, owner)
       if (hasSeat && !hasWholeState(next))
         throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
@@ -261,7 +261,7 @@ async function oldParliamentsAt(own: string, beginning: Beginning, { restored, m
   const old = [...here, { ids: [origin?.parliament ?? [], recorded].flat(), urls: origin?.addresses ?? [] }].filter(
     ({ ids }) => ids[0] !== beginning.parliament,
   )
-  const ids = joinedPredecessors(...old.map(({ ids }) => ids))
+  const ids = joinedIds(...old.map(({ ids }) => ids))
   const answers = await Promise.all(
     [...new Set(old.flatMap(({ urls }) => urls))].map(async (url) => {
       const answer = await askPatiently(url, access, answerMs)

@@ -3,15 +3,17 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
+import { NodeDisk } from '@paxon/ledger'
 import { isLoopback, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
   checkLeaving,
-  EXIT_USAGE,
+  liftFrom,
   nodeEnvironment,
   PRIEST_OPTIONS,
   Priest,
   type PriestOptions,
   silentLog,
+  stopInForce,
   stoppedFile,
 } from '@paxon/priest'
 import {
@@ -30,11 +32,10 @@ import { ownCertificate } from '../reloading/own-certificate.ts'
 import { readSecrets } from '../reloading/secrets.ts'
 import { godEnvironment } from '../settings/god.ts'
 import { refuseWrongCopy, refuseWrongFolder } from './folder-checks.ts'
-import { refuseOtherParliament } from './other-parliament.ts'
 import { OWN_GOD, watchingOwnAddress } from './own-address.ts'
 import { ownGod } from './own-god.ts'
 import { placeOf } from './place.ts'
-import { addressTaken, askOthers, refuseWrongPlace, waitForPredecessor } from './start-checks.ts'
+import { addressTaken, lookForOtherParliament, refuseWrongPlace, waitForPredecessor } from './start-checks.ts'
 
 /** The options of a `Priest` that the charter and the host decide. */
 const DECIDED = [
@@ -215,10 +216,13 @@ export async function prepareServing(options: ServeOptions) {
     })
   const names = charter.founders.map(({ name }) => name)
   const own = join(dir, me.name)
-  const keepsParliament = options.resume === true && stoppedFile(own).read()?.exit === EXIT_USAGE
-  const place = { me, urls, isFounder: names.includes(me.name), folder: own, keepsParliament, access, roundTripMs }
+  const { stoppedNote: note = stoppedFile(own) } = options
+  const lift = liftFrom(options.lift)
+  const place = { me, urls, isFounder: names.includes(me.name), folder: own, note, lift, access, roundTripMs }
   await waitForPredecessor(place, takeOverMs)
-  await refuseWrongPlace(place)
+  // If a stop is in force, `enter` reports it, and no other refusal may hide or replace it.
+  const successors =
+    stopInForce(note.read(), options, new NodeDisk(), own) === null ? await refuseWrongPlace(place) : []
 
   const { god, door, origins } = ownGod({ founders: names, url: advertiseCitizens, allowOrigins, roundTripMs, log })
   let failure: ParliamentError | null = null
@@ -243,6 +247,7 @@ export async function prepareServing(options: ServeOptions) {
     environment: nodeEnvironment(watched),
     ownGod: door,
   })
+  for (const [url, successor] of successors) priest.successorMet(url, successor)
   priest.charterSource = {
     ignored: REPLACED.flatMap(([option, file]) => (files[option] === undefined ? [] : file)),
     oldSecret: () => secrets?.value.ofFolder[resolve(files.acceptSecrets ?? folder, OLD_SECRET)],
@@ -256,7 +261,7 @@ export async function prepareServing(options: ServeOptions) {
   const lookAround = async () => {
     if (priest.status().president !== null) return
     if (!('founding' in god.status)) refuseWrongCopy(dir, me.name)
-    else if (!keepsParliament) refuseOtherParliament(me.name, place.folder, await askOthers(place))
+    else await lookForOtherParliament(place, (url, successor) => priest.successorMet(url, successor))
   }
   const enter = () => {
     let isOver = false

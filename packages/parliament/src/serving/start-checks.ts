@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Access, askPatiently, findOriginal, hasPriestOrCopy, type PriestAnswer } from '@paxon/god'
 import { NodeDisk, parliamentIn } from '@paxon/ledger'
 import { withTls } from '@paxon/messenger'
+import { cloneStop, type StoppedNote, successorIn } from '@paxon/priest'
 import { ParliamentError, ROUND_TRIP_MS, says, stretch } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.ts'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.ts'
@@ -28,8 +29,9 @@ interface Neighbours {
   readonly isFounder: boolean
   /** This priest's data folder, `DIR/NAME`. */
   readonly folder: string
-  /** Whether the priest has stopped because its parliament was replaced, and is started with `resume` all the same. */
-  readonly keepsParliament: boolean
+  readonly note: StoppedNote
+  /** The ids of the stops that the operator lifts. */
+  readonly lift: readonly string[]
   /** Returns the network access, with the current secret and CAs. */
   readonly access: () => Access
   readonly roundTripMs: number | undefined
@@ -40,7 +42,9 @@ const askAt = async (url: string, { access, roundTripMs }: Neighbours, ms = ANSW
   ...(await askPatiently(url, access(), stretch(ms, roundTripMs))),
 })
 
-export const askOthers = (place: Neighbours) => Promise.all(place.urls.map((url) => askAt(url, place)))
+type Answer = Awaited<ReturnType<typeof askAt>>
+
+const askOthers = (place: Neighbours) => Promise.all(place.urls.map((url) => askAt(url, place)))
 
 async function isAddressTaken(place: Neighbours): Promise<boolean> {
   // Probe with ws://, so that we also find a priest without TLS at this address. If we require TLS, the network turns
@@ -57,42 +61,81 @@ export async function waitForPredecessor(place: Neighbours, ms: number): Promise
   while (leftMs() > 1 && (isLocked() || (await isAddressTaken(place)))) await sleep(PREDECESSOR_POLL_MS)
 }
 
+/** The parliaments that have replaced this priest's, by the address at which they have answered. */
+type Successors = ReadonlyMap<string, string>
+
 /**
+ * @returns the successors at addresses that the ledger knows. Only the priest can judge them, since that needs the roll
  * @throws ParliamentError USAGE if this priest is a clone of a running one, another process has its address or name, or
  * the others have another charter or parliament
  */
-export async function refuseWrongPlace(place: Neighbours): Promise<void> {
-  // A clone can fail both checks, and the first has the right advice for it.
-  const results = await Promise.allSettled([refuseClone(place), refuseWrongNeighbours(place)])
-  for (const result of results) if (result.status === 'rejected') throw result.reason
+export async function refuseWrongPlace(place: Neighbours): Promise<Successors> {
+  const asked = Promise.all([isAddressTaken(place), askOthers(place)])
+  // A clone can fail several checks, and this one has the right advice for it.
+  const successors = successorsAmong(await refuseClone(place), place.folder)
+  const [isTaken, others] = await asked
+  if (isTaken) throw addressTaken(place.me)
+  const isJudgedLater = ({ welcome }: Answer) => [...successors.values()].some((id) => id === welcome?.parliament)
+  const rest = others.filter((answer) => !isJudgedLater(answer))
+  refuseOtherParliament(place.me.name, place.folder, rest, place.lift)
+  await refuseWrongNeighbours(place, others, isJudgedLater)
+  return successors
 }
 
-async function refuseClone(place: Neighbours): Promise<void> {
-  const { me, folder } = place
-  const disk = new NodeDisk()
-  // A priest that answers from this very folder is no original.
-  if (hasPriestOrCopy(disk, folder)) return
-  // Behind NAT, this priest's present address may be silent at each start, so it gets no extra time.
-  const original = await findOriginal(disk, folder, (url, isOwn) =>
-    askAt(url, place, isOwn && withTls(url) !== me.url ? TWIN_MS : ANSWER_MS),
+/**
+ * Repeats the search for another parliament, whose priests may become reachable after the start.
+ * @param isProof gives a successor to the priest, and returns false if the priest does not stop for it
+ * @throws ParliamentError USAGE
+ */
+export async function lookForOtherParliament(place: Neighbours, isProof: (url: string, successor: string) => boolean) {
+  const others = await askOthers(place)
+  for (const [url, successor] of successorsAmong(others, place.folder)) if (isProof(url, successor)) return
+  refuseOtherParliament(place.me.name, place.folder, others, place.lift)
+}
+
+function successorsAmong(answers: readonly Answer[], folder: string): Successors {
+  const own = answers.some((answer) => statusIn(answer)?.predecessors) ? parliamentIn(new NodeDisk(), folder) : null
+  return new Map(
+    answers.flatMap((answer) => {
+      const successor = own === null ? null : successorIn(answer, own)
+      return successor === null ? [] : [[answer.url, successor]]
+    }),
   )
-  if (original !== null)
-    throw usage(
-      `${me.name} runs at ${withTls(original)} already, and a second priest with a ledger of that parliament would damage it: for a staging system, make a new parliament from a backup with "parliament restore"; to move ${me.name}, stop it there and then copy its folder to ${folder}`,
-    )
 }
 
-async function refuseWrongNeighbours(place: Neighbours): Promise<void> {
+/** Stores a stop if the original of this folder answers. @returns the answers of the addresses in the ledger */
+async function refuseClone(place: Neighbours): Promise<Answer[]> {
+  const { me, folder, note } = place
+  const disk = new NodeDisk()
+  const answers: Answer[] = []
+  // A priest that answers from this very folder is no original. It may also start while we ask.
+  let isInUse = hasPriestOrCopy(disk, folder)
+  if (isInUse) return answers
+  const original = await findOriginal(disk, folder, async (url, isOwn) => {
+    // Behind NAT, this priest's present address may be silent at each start, so it gets no extra time.
+    const answer = await askAt(url, place, isOwn && withTls(url) !== me.url ? TWIN_MS : ANSWER_MS)
+    isInUse ||= answer.welcome?.name === me.name && hasPriestOrCopy(disk, folder)
+    answers.push(answer)
+    return answer
+  })
+  if (original === null || isInUse) return answers
+  const stop = cloneStop(me.name, withTls(original), disk, folder)
+  note.leave(stop)
+  throw usage(stop.why)
+}
+
+async function refuseWrongNeighbours(
+  place: Neighbours,
+  others: readonly Answer[],
+  isSuccessor: (answer: Answer) => boolean,
+): Promise<void> {
   const { me, isFounder, folder } = place
-  const [isTaken, others] = await Promise.all([isAddressTaken(place), askOthers(place)])
-  if (isTaken) throw addressTaken(me)
-  if (!place.keepsParliament) refuseOtherParliament(me.name, folder, others)
   const known = others
     .flatMap(({ welcome }) => welcome?.priests[me.name] ?? [])
     .filter((url) => withTls(url) !== me.url)
   const previous = await Promise.all([...new Set(known)].map((url) => askAt(url, place, TWIN_MS)))
   const twin = [...others, ...previous].find(
-    (answer) => statusIn(answer)?.name === me.name && !isStranger(answer, others, folder),
+    (answer) => statusIn(answer)?.name === me.name && !isSuccessor(answer) && !isStranger(answer, others, folder),
   )
   if (twin !== undefined)
     throw usage(

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { LIVE_LEVEL } from '@paxon/law'
 import { WebSocketNetwork } from '@paxon/messenger'
-import { type BookForm, HOLD_ADVICE, nodeEnvironment, type PriestOptions } from '@paxon/priest'
+import { type BookForm, HOLD_ADVICE, isStopId, nodeEnvironment, type PriestOptions } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
 import { cleanText } from '@paxon/wire'
 import { flag, list, orNull, type Setting, switchWord, textsFor, type Values, value } from '../input/settings.ts'
@@ -106,6 +106,15 @@ export const priestSettings = {
     { ...flag('it is meant to stay a learner, and is ready once it has caught up'), env: 'PARLIAMENT_NO_SEAT' },
     { option: (noSeat) => ({ noSeat }) },
   ),
+  standby: row(
+    orNull(
+      'the learner at your second site; this priest stops if a parliament that has replaced its own answers there',
+      name,
+      'none',
+      'PARLIAMENT_STANDBY',
+    ),
+    { option: (standby) => ({ standby }) },
+  ),
   'last-resort': row(
     { ...flag('it is far away or weak, and presides only if no other priest can'), env: 'PARLIAMENT_LAST_RESORT' },
     { option: (lastResort) => ({ lastResort }) },
@@ -140,11 +149,16 @@ export const priestSettings = {
     ),
     { up: true, option: (allowOrigins) => ({ environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins })) }) },
   ),
-  resume: row(
-    flag('start although it stopped because of an error, or because its parliament was replaced (STOPPED.json)'),
-    {
-      option: (resume) => ({ resume }),
-    },
+  resume: row(flag('start although it stopped because of an error (STOPPED.json)'), {
+    option: (resume) => ({ resume }),
+  }),
+  lift: row(
+    list<readonly string[]>(
+      'the id of a stop to lift, after its parliament was replaced or its folder was taken for a clone; repeatable',
+      (texts) => texts.map(stopId),
+      { env: 'PARLIAMENT_LIFT', defaultText: 'none', default: [] },
+    ),
+    { option: (lift) => ({ lift }) },
   ),
   'print-config': row(flag('show each setting and where it came from, and exit')),
   'log-level': row(logLevel, { up: true }),
@@ -196,4 +210,10 @@ function messagebookForm(text: string): BookForm | null {
   const isOn = word === '' || word === 'whole' || switchWord(word)
   if (isOn === null) throw new RangeError('write it alone, or write digest')
   return isOn ? 'whole' : null
+}
+
+function stopId(given: string): string {
+  const id = cleanText(given)
+  if (!isStopId(id)) throw new RangeError('write the 32 hex digits that the stop names, which are also in STOPPED.json')
+  return id
 }

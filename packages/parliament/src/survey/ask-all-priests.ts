@@ -154,6 +154,8 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   noSeat: null,
   certificateEndsAt: null,
   lastResort: null,
+  standby: null,
+  predecessors: null,
   pid: null,
 })
 

@@ -72,7 +72,7 @@ async function desk(count: number) {
     adopt: (name: string, from: string, dir = name) =>
       command('adopt', at(from), '--host', hostOf(name), '--dir', at(dir)),
     start: (name: string, dir = name) => start(name, { dir: at(dir) }),
-    startResumed: (name: string, dir: string) => start(name, { dir: at(dir), resume: true }),
+    startWith: (name: string, dir: string, options: object) => start(name, { dir: at(dir), ...options }),
   }
 }
 
@@ -112,8 +112,8 @@ test('a restore on a clock that is behind the last one needs the --above that ad
   expect((await (await start('alpha')).citizen.put('shape', 'flat', WAIT)).version).toBeGreaterThan(version)
 })
 
-test('it records the parliaments that it replaces, whose priests stop when they return, until `resume`', async () => {
-  const { at, restoreTo, adopt, start, startResumed } = await desk(3)
+test('it records the parliaments that it replaces, whose priests stop when they return, until that stop is lifted', async () => {
+  const { at, restoreTo, adopt, start, startWith } = await desk(3)
   const { parliament: old } = await restoreTo('old', 1.6e12)
   const names = NAMES.slice(0, 3)
   const priests = await Promise.all(names.map((name) => start(name, 'old')))
@@ -129,9 +129,33 @@ test('it records the parliaments that it replaces, whose priests stop when they 
   await beta.citizen.put('shape', 'round', WAIT)
   await start('alpha')
   for (const { done } of [beta, gamma]) await expect(done).rejects.toThrow(/has been replaced/)
-  await expect(start('beta', 'old')).rejects.toMatchObject({ code: 'USAGE' })
-  const [resumed] = await Promise.all([startResumed('beta', 'old'), startResumed('gamma', 'old')])
+  await expect(startWith('beta', 'old', { resume: true })).rejects.toThrow(parliament)
+  const [resumed] = await Promise.all([
+    startWith('beta', 'old', { lift: [parliament] }),
+    startWith('gamma', 'old', { lift: [parliament] }),
+  ])
   expect((await resumed.citizen.get('shape', WAIT)).value).toBe('round')
+  await stopAll()
+  await (await start('alpha')).ready(WAIT)
+  const [again] = await Promise.all([start('beta', 'old'), start('gamma', 'old')])
+  expect((await again.citizen.get('shape', WAIT)).value).toBe('round')
+})
+
+test('old priests that meet their successor at their start never serve, also while it restarts', async () => {
+  const { at, restoreTo, adopt, start } = await desk(3)
+  await restoreTo('old', 1.6e12)
+  const priests = await Promise.all(NAMES.slice(0, 3).map((name) => start(name, 'old')))
+  for (const each of priests) await each.ready(WAIT)
+  await stopAll()
+  fs.renameSync(at('old/alpha'), at('alpha/alpha'))
+  const { parliament } = await restore({ file: backupOf(), dir: at('restored'), priests: ['alpha'] })
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  const alpha = await start('alpha')
+  await alpha.ready(WAIT)
+  const old = await Promise.all([start('beta', 'old'), start('gamma', 'old')])
+  await Promise.all(old.map((each) => expect(each.ready(WAIT)).rejects.toThrow(parliament)))
+  await alpha.leave()
+  for (const name of ['beta', 'gamma']) await expect(start(name, 'old')).rejects.toThrow(/stopped before.*replaced/)
 })
 
 test('it records no predecessor that still has a president, until it is run again after that one has stopped', async () => {

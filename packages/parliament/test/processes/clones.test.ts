@@ -1,7 +1,8 @@
 import { once } from 'node:events'
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
@@ -54,9 +55,11 @@ test('clones of running priests do not start, also if the original has moved sin
   const pages = pagesOf()
   for (const [i, name] of THREE.entries())
     await expect(start(name, clones[i])).rejects.toMatchObject(refusalOf(urlOf(name)))
+  rmSync(join(clones[1]?.dir ?? '', 'beta', 'STOPPED.json'))
   const unchanged = { dir: clones[1]?.dir, host: hostOf('beta') }
   await expect(start('beta', unchanged)).rejects.toMatchObject(refusalOf(urlOf('beta')))
 
+  rmSync(join(clones[0]?.dir ?? '', 'alpha', 'STOPPED.json'))
   await priests[0]?.leave()
   const moved = await start('alpha', { host: elsewhere })
   await moved.ready(WAIT)
@@ -68,6 +71,33 @@ test('clones of running priests do not start, also if the original has moved sin
 test('the clone of an only priest does not start', async () => {
   const { start, clone, urlOf } = await production(['alpha'])
   await expect(start('alpha', clone('alpha'))).rejects.toMatchObject(refusalOf(urlOf('alpha')))
+})
+
+test('a refused clone stays stopped while its original is down, until its stop is lifted', async () => {
+  const { priests, start, clone, urlOf } = await production(['alpha'])
+  const copy = clone('alpha')
+  const refusal = refusalOf(urlOf('alpha'))
+  await expect(start('alpha', copy)).rejects.toMatchObject(refusal)
+  const { id } = JSON.parse(readFileSync(join(copy.dir, 'alpha', 'STOPPED.json'), 'utf8'))
+  await expect(start('alpha', { ...copy, lift: [id] })).rejects.toMatchObject(refusal)
+  await priests[0]?.leave()
+  for (const options of [{}, { resume: true }, { lift: ['0'.repeat(32)] }])
+    await expect(start('alpha', { ...copy, ...options })).rejects.toThrow(id)
+  await (await start('alpha', { ...copy, lift: [id] })).leave()
+  expect((await (await start('alpha', copy)).citizen.get('mail', WAIT)).value).toBe('real customers')
+})
+
+test("a clone's stop is void after a newer copy, although no client has written since", async () => {
+  const { priests, start, clone, urlOf, ledgerOf } = await production(['alpha'])
+  const [alpha] = priests
+  await eventually('an idle ledger', async () => {
+    const batch = ledgerOf('alpha')?.batch
+    await setTimeout(1_500)
+    return batch === ledgerOf('alpha')?.batch
+  })
+  await expect(start('alpha', clone('alpha'))).rejects.toMatchObject(refusalOf(urlOf('alpha')))
+  await alpha?.leave()
+  expect((await (await start('alpha', clone('alpha'))).citizen.get('mail', WAIT)).value).toBe('real customers')
 })
 
 test('a whole parliament moves to other folders and addresses', async () => {
