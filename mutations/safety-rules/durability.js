@@ -84,6 +84,11 @@ export const DURABILITY = [
     test: ['packages/priest/test/old-copy.heavy.test.ts', 'a follower exposes an old copy'],
   },
   {
+    name: 'rsync-skips-page',
+    edit: [`${LEDGER}/disk/node-disk.ts`, 'if (this.firstTimeMs !== null) this.advanceTime(this.firstTimeMs)', ''],
+    test: ['packages/ledger/test/disk/node-disk.test.ts', 'by which rsync sees each change'],
+  },
+  {
     name: 'clone-starts',
     edit: ['packages/god/src/find-original.ts', 'member.name === name)?.url', "member.name === '')?.url"],
     test: ['packages/parliament/test/processes/clones.test.ts', 'clones of running priests do not start'],

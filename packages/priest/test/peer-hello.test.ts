@@ -31,7 +31,7 @@ const hello: PeerHello = {
 }
 const connected = (birth: typeof SEATED) => ({ name: beta, incarnation: 1, birth })
 const isSeated = ({ birth }: { readonly birth: string }) => birth === SEATED
-const facts = { founding, hasReplaced: () => false, hasVotedAgainst: () => false, isSeated, law }
+const facts = { founding, hasVotedAgainst: () => false, isSeated, law }
 const unfounded = { ...facts, founding: null }
 
 test('a peer of this parliament, or of none yet, may connect', () => {

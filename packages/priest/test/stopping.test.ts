@@ -1,8 +1,10 @@
+import { NodeDisk } from '@paxon/ledger'
 import fs, { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Island } from '../../../testing/priest/island.ts'
 import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.ts'
+import { stopInForce } from '../src/data-folder/stops.ts'
 import { StoppedBeforeError, stoppedFile } from '../src/stopping.ts'
 
 test('a priest that leaves while it opens a long ledger releases its folder at once', async () => {
@@ -225,6 +227,22 @@ describe('STOPPED.json', () => {
     note.remove()
     note.remove()
     expect(note.read()).toBeNull()
+  })
+
+  test('with a stop that needs `lift` is not replaced by a failure, which `resume` would override', () => {
+    const [note, stop] = [stoppedFile(folder), { exit: 2, why: 'replaced', id: 'a'.repeat(32) }]
+    note.leave(stop)
+    note.leave({ exit: EXIT_INVARIANT, why: 'bang' })
+    expect(note.read()).toEqual(stop)
+  })
+
+  test('of a replaced priest of release 0.15.0 gets an id, and is lifted by that alone', () => {
+    const note = { exit: 2, why: 'It was replaced. If this ledger is the right one, start it with the option `resume`' }
+    const inForce = (given: object) => stopInForce(note, given, new NodeDisk(), folder)
+    const { id, why } = inForce({ resume: true }) ?? {}
+    expect(why).toContain(id)
+    expect(why).not.toContain('resume')
+    expect(inForce({ lift: [id] })).toBeNull()
   })
 
   test('that somebody has edited on Windows keeps its exit code', () => {

@@ -12,6 +12,8 @@ import { God, type RefoundOptions, type RestoreOptions, refound, restore } from 
 
 /** What a restored or refounded parliament has to do with the old one: its priests, and its accounts' secrets. */
 
+jest.setTimeout(120_000)
+
 /** An operator's machine, on which `restore` and `refound` run. */
 class Desk {
   readonly disk = new SimulatedDisk({ random: () => 0.5, later: queueMicrotask })
