@@ -85,7 +85,7 @@ export const DURABILITY = [
   },
   {
     name: 'rsync-skips-page',
-    edit: [`${LEDGER}/disk/node-disk.ts`, 'if (this.firstTimeMs !== null) this.advanceTime(this.firstTimeMs)', ''],
+    edit: [`${LEDGER}/disk/node-disk.ts`, '1_000) + 1)', '1_000))'],
     test: ['packages/ledger/test/disk/node-disk.test.ts', 'by which rsync sees each change'],
   },
   {

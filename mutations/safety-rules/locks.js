@@ -87,22 +87,38 @@ export const LOCKS = [
   },
   {
     name: 'replaced-priests-run',
-    edit: ['packages/priest/src/data-folder/succession.ts', 'if (successor === undefined) continue', 'if (successor !== \'\') continue'],
+    edit: [
+      'packages/priest/src/data-folder/succession.ts',
+      'if (successor === undefined) continue',
+      "if (successor !== '') continue",
+    ],
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'stop after a refound, stay stopped'],
   },
   {
     name: 'older-predecessor-runs',
-    edit: ['packages/messenger/src/peers/incoming.ts', 'this.options.dismissalOf(hello)', 'hello.versions[1] < this.options.hello().versions[0] ? null : this.options.dismissalOf(hello)'],
+    edit: [
+      'packages/messenger/src/peers/incoming.ts',
+      'this.options.dismissalOf(hello)',
+      'hello.versions[1] < this.options.hello().versions[0] ? null : this.options.dismissalOf(hello)',
+    ],
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'speak no version of the successor'],
   },
   {
     name: 'stop-forgotten',
-    edit: ['packages/priest/src/data-folder/stops.ts', 'if (note.exit !== EXIT_USAGE) return', 'if (note.exit !== 0) return'],
+    edit: [
+      'packages/priest/src/data-folder/stops.ts',
+      'if (note.exit !== EXIT_USAGE) return',
+      'if (note.exit !== 0) return',
+    ],
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'stop after a refound, stay stopped'],
   },
   {
     name: 'lift-forgotten',
-    edit: ['packages/priest/src/data-folder/succession.ts', 'joinedIds(this.options.lift, this.lifted.of(parliament))', '[...this.options.lift]'],
+    edit: [
+      'packages/priest/src/data-folder/succession.ts',
+      'joinedIds(this.options.lift, this.lifted.of(parliament))',
+      '[...this.options.lift]',
+    ],
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'are never stopped again'],
   },
   {

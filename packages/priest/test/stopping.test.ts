@@ -1,10 +1,10 @@
-import { NodeDisk } from '@paxon/ledger'
 import fs, { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { NodeDisk } from '@paxon/ledger'
 import { Island } from '../../../testing/priest/island.ts'
-import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.ts'
 import { stopInForce } from '../src/data-folder/stops.ts'
+import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.ts'
 import { StoppedBeforeError, stoppedFile } from '../src/stopping.ts'
 
 test('a priest that leaves while it opens a long ledger releases its folder at once', async () => {
