@@ -1,7 +1,7 @@
 import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.ts'
 import { Premise } from '../../../citizen/src/premises.ts'
 import { LiveWatch } from '../../../citizen/src/watches/live-watch.ts'
-import { Predecessors } from '../../../priest/src/data-folder/succession.ts'
+import { Succession } from '../../../priest/src/data-folder/succession.ts'
 import { Office } from '../../../synod/src/election/office.ts'
 import { drawPlan, type Outcome, type Plan, simulate, simulateRestore } from '../../src/index.ts'
 import { drawsRefound } from '../../src/runs/restore-run.ts'
@@ -36,7 +36,7 @@ describe('the run with a restore finds', () => {
   })
 
   test('priests that go on beside the parliament that has replaced theirs', async () => {
-    jest.spyOn(Predecessors.prototype, 'of').mockReturnValue([])
+    jest.spyOn(Succession.prototype, 'rejected').mockImplementation(() => {})
     await expectFound(/still run beside its successor/, seedsFrom(1, 200).filter(drawsRefound), run)
   })
 
