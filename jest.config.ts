@@ -48,7 +48,7 @@ const SUITES = {
   timing: [`${ANYWHERE}/timing/**/*`],
   // Tests that need a registry: the package, other Nodes and frameworks, and the ways to deploy.
   installs: [
-    'checks/@(tarball|installed|openapi|workflows|oldest-nodes|newest-nodes|guides|deployment|kubernetes|systemd)',
+    'checks/@(tarball|installed|package-managers|openapi|workflows|oldest-nodes|newest-nodes|guides|deployment|kubernetes|systemd)',
   ],
   // Real processes, which the command line starts and kills, and the console in Chromium.
   processes: CHOSEN.processes,

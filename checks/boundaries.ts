@@ -211,7 +211,8 @@ function undeclaredImports({ packages, dependencies }: Repository): string[] {
   const imported = new Set(sources.flatMap(({ facts }) => [...facts.modules].flatMap(packageOf)))
   // Some packages are not imported but loaded by their name, for example pino's transports.
   const loaded = dependencies.filter((name) => sources.some(({ facts }) => facts.strings.has(name)))
-  return differences([...imported, ...loaded], dependencies, 'package.json')
+  // Yarn and pnpm warn unless we name this peer of the libraries for certificates.
+  return differences([...imported, ...loaded, 'asn1js'], dependencies, 'package.json')
 }
 
 /** The package that a module belongs to: `zod` for `zod/mini`. There is none for ours and Node's. */

@@ -61,7 +61,7 @@ test('the service, the tests and the program of the README compile strictly, and
   await shell('npx tsc && npx --no-install parliament put stock/lamp 5')
   const calls = [...SERVICE.matchAll(/^\$ (curl .*)\n(.*)/gm)]
   expect(calls).toHaveLength(2)
-  const exitCode = await withServer(shop, ['dist/main.js'], async (address) => {
+  const exitCode = await withServer(shop, ['src/main.ts'], async (address) => {
     for (const [, command = '', prints] of [...calls, ...calls])
       expect((await shell(`no_proxy='*' ${command.replace('127.0.0.1:3000', address)}`)).stdout).toBe(prints)
   })

@@ -63,6 +63,16 @@ test.each([
   expect(await runStep(ROOT, 'Compare the tag with the version', [`GITHUB_REF_NAME=${tag}`])).toMatchObject({ code })
 })
 
+test.each([
+  [0, 'release upload v1.2.3 ./paxon-1.2.3.tgz'],
+  [1, 'release create v1.2.3 ./paxon-1.2.3.tgz --verify-tag'],
+])('if looking for the release ends with %d, the tarball is attached by gh %s', async (code, line) => {
+  const job = sandbox.folder('attach')
+  sandbox.write(job, { 'paxon-1.2.3.tgz': '', 'gh.sh': `gh() { [ "$2" = view ] && return ${code}; echo "$@"; }` })
+  const ended = await runStep(job, 'Attach', ['GITHUB_REF_NAME=v1.2.3', 'BASH_ENV=./gh.sh'])
+  expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining(line) })
+})
+
 // The release runs with the latest Node 26. An older npm here can only try the step without a token.
 const canStage = spawnSync('npm', ['stage', '--help']).status === 0
 if (!canStage) console.warn('The first release is not tried, because this npm cannot stage a package.')

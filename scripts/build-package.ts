@@ -58,7 +58,15 @@ const { buildChamber } = await import('./build-chamber.ts')
  * loading their many files, and Jest cannot load those that are ES modules. No object of theirs is passed to a program
  * or taken from one. `ws` faces the network, so it stays in node_modules, where users can update it.
  */
-const COPIED = ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'damerau-levenshtein', 'pino', 'sorted-btree', 'zod']
+const COPIED = [
+  '@peculiar/asn1-schema',
+  '@peculiar/asn1-x509',
+  'asn1js',
+  'damerau-levenshtein',
+  'pino',
+  'sorted-btree',
+  'zod',
+]
 
 /** Modules that the code starts as processes. It looks for each beside its own file. */
 const PROGRAMS = {

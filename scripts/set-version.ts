@@ -8,8 +8,11 @@ const ROOT = dirname(import.meta.dirname)
 const RELEASE = 'packages/wire/src/release.ts'
 const NUMBER = '(?:0|[1-9]\\d*)'
 const VERSION = `${NUMBER}\\.${NUMBER}\\.${NUMBER}`
-/** Pages show the version in the name of a tarball, and as the output of `--version`. */
-const SHOWN = new RegExp(`(?<=paxon-)${VERSION}(?=\\.tgz)|(?<=--version.* → )${VERSION}`, 'g')
+/** Pages show the version in the name and the URL of a tarball, and as the output of `--version`. */
+const SHOWN = new RegExp(
+  `(?<=paxon-)${VERSION}(?=\\.tgz)|(?<=/download/v)${VERSION}|(?<=--version.* → )${VERSION}`,
+  'g',
+)
 
 const [version = '', ...more] = process.argv.slice(2)
 if (!new RegExp(`^${VERSION}$`).test(version) || more.length > 0) {

@@ -39,7 +39,7 @@ jobs:
         with:
           node-version: "26.6.0"
           cache: npm
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
       - name: Install Prometheus, nginx, nftables and urllib3
         run: |

@@ -84,10 +84,33 @@ jobs:
           tags: ${{ steps.names.outputs.tags }}
           labels: ${{ steps.names.outputs.labels }}
 
+  tarball:
+    name: Attach the tarball to the release
+    needs: image
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: package
+      # Users' lock files have the tarball's checksum, so one that is attached already is never replaced.
+      - name: Attach
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          if gh release view "$GITHUB_REF_NAME" > /dev/null; then
+            gh release upload "$GITHUB_REF_NAME" ./paxon-*.tgz
+          else
+            gh release create "$GITHUB_REF_NAME" ./paxon-*.tgz --verify-tag --notes 'CHANGELOG.md says what is new, and what you must do.'
+          fi
+
   # This comes last, because an image can be pushed again, while npm takes each version only once.
   npm:
     name: Publish the package
-    needs: image
+    needs: tarball
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     environment: npm

@@ -32,6 +32,7 @@ export class NodeDisk implements Disk {
     if (process.platform === 'win32') throw notOnWindows()
     const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
     if (major < 26 || (major === 26 && minor < 6)) throw nodeTooOld()
+    if (process.permission !== undefined) throw notPermitted()
     const path = this.absolute(folder)
     const above = dirname(path)
     if (!isFolder(path)) {
@@ -331,6 +332,12 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
 /** An older Node has no `frsize`, so a priest would never notice that its disk is nearly full. */
 const nodeTooOld = () =>
   new ParliamentError('USAGE', `priests need Node 26.6 or later, and this is ${process.versions.node}: upgrade Node`)
+
+const notPermitted = () =>
+  new ParliamentError(
+    'USAGE',
+    'priests cannot run under node --permission, which forbids syncing a file: leave that flag out',
+  )
 
 const notOnWindows = () =>
   new ParliamentError(

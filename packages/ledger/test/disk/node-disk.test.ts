@@ -368,10 +368,14 @@ test('the lock of an open ledger names its process, which is believed only while
 
 describe('on another system', () => {
   /** What a fresh copy of the package does there. */
-  function on(property: 'arch' | 'platform' | 'versions', value: string | object, use: (disk: NodeDisk) => void): void {
+  function on(
+    property: 'arch' | 'platform' | 'versions' | 'permission',
+    value: string | object,
+    use: (disk: NodeDisk) => void,
+  ): void {
     const before = process[property]
     jest.isolateModules(() => {
-      Object.defineProperty(process, property, { value })
+      Object.defineProperty(process, property, { value, configurable: true })
       try {
         const { NodeDisk } = jest.requireActual<typeof import('../../src/index.js')>('../../src/index.ts')
         use(new NodeDisk())
@@ -403,6 +407,10 @@ describe('on another system', () => {
   test.each(['26.6.0', '26.15.0', '27.0.0'])('on Node %s a priest gets its folder', (node) => {
     on('versions', { node }, (disk) => disk.makeFolder(`${root}/alpha`))
     expect(fs.readdirSync(root)).toEqual(['alpha'])
+  })
+
+  test('under --permission a priest is refused with that cause', () => {
+    on('permission', {}, (disk) => expect(() => disk.makeFolder(`${root}/alpha`)).toThrow(/--permission/))
   })
 
   test('on Windows a priest is refused before anything is written', () => {
