@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, PACKED_RECORDS_LEVEL } from '../feature-level.ts'
+import { ACQUIRE_LEVEL, FIRST_LEVEL, PACKED_RECORDS_LEVEL } from '../feature-level.ts'
 import { KEPT_RESULT_CHARS_MAX, LEASE_RECORDS_BYTES_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.ts'
 import type { Answer, LimitAnswer } from '../operations/answers.ts'
 import { isVersion, isWhole } from '../operations/fields.ts'
@@ -62,6 +62,8 @@ export class IdempotencyRecords {
   private level = FIRST_LEVEL
   private writes = new Budget(RECORDS_BYTES_MAX)
   private readonly leases = new Budget(LEASE_RECORDS_BYTES_MAX)
+  /** The last decree in which a tagged request has given up its lock, and so has left no record; 0 if there is none. */
+  givenUpIn = 0
 
   /** When the oldest record ends, on the TTL clock; infinite without records. */
   get firstEnd(): number {
@@ -125,11 +127,16 @@ export class IdempotencyRecords {
       return { refused: REPEATED, decree, askedIn, answer: answerIn(result, operation) }
     }
     const isPacked = this.level >= PACKED_RECORDS_LEVEL
-    const isOfLease = isPacked && operation.op === 'lease'
+    const isOfLease = isPacked && (operation.op === 'lease' || operation.op === 'acquire')
     const budget = isOfLease ? this.leases : this.writes
     if (this.claimOf(owner, budget) >= budget.limitBytes)
       return { refused: NO_ROOM_FOR_RECORD, ...(isPacked && { retryMs: Math.max(0, this.firstEnd - reading) }) }
     const answer = carryOut()
+    // A failed try is not recorded, so that the same key can ask again.
+    if (operation.op === 'acquire' && !('lease' in answer || 'refused' in answer)) {
+      this.givenUpIn = number
+      return answer
+    }
     const { id, fingerprint } = tag
     const result = resultOf(answer, operation)
     this.add({ id, fingerprint, owner, decree: number, askedIn: number, endsAt: endAfter(reading), result, isOfLease })
@@ -149,12 +156,14 @@ export class IdempotencyRecords {
 
   /**
    * Drops the record of the decree that began `lease`, unless a decree after `askedIn` has had its tag.
+   * @param number the decree that is being applied
    * @returns whether it was dropped
    */
-  withdraw({ id }: Tag, lease: number, askedIn: number): boolean {
+  withdraw({ id }: Tag, lease: number, askedIn: number, number: number): boolean {
     const known = this.records.get(id)
     if (known?.decree !== lease || known.askedIn !== askedIn) return false
     this.drop(known)
+    if (this.level >= ACQUIRE_LEVEL) this.givenUpIn = number
     return true
   }
 
@@ -197,17 +206,22 @@ export class IdempotencyRecords {
   }
 
   /**
-   * Returns the lines of a snapshot, as of this call. `[true,bytes]` has a budget that was set by decree. A record is
+   * Returns the lines of a snapshot, as of this call. `[true,bytes]` has a budget that was set by decree, and
+   * `[true,null,decree]` has `givenUpIn`. A record is
    * `[true,id,fingerprint,owner,decree,askedIn,endsAt,result]`, with a further `1` in the budget for locks and leases.
    */
   lines(): Iterable<readonly unknown[]> {
-    return linesOf(this.writes.limitBytes, this.records.frozen())
+    return linesOf(this.writes.limitBytes, this.givenUpIn, this.records.frozen())
   }
 
   /** Adds a line of a snapshot. @returns false if it is malformed */
   read([, id, fingerprint, owner, decree, askedIn, endsAt, result, ofLease]: readonly unknown[]): boolean {
     if (isVersion(id)) {
       this.limit(id)
+      return true
+    }
+    if (id === null && isVersion(fingerprint)) {
+      this.givenUpIn = fingerprint
       return true
     }
     const tag = { id, fingerprint }
@@ -229,8 +243,13 @@ export class IdempotencyRecords {
   }
 }
 
-function* linesOf(limitBytes: number, records: Iterable<IdempotencyRecord>): Generator<readonly unknown[], undefined> {
+function* linesOf(
+  limitBytes: number,
+  givenUpIn: number,
+  records: Iterable<IdempotencyRecord>,
+): Generator<readonly unknown[], undefined> {
   if (limitBytes !== RECORDS_BYTES_MAX) yield [true, limitBytes]
+  if (givenUpIn > 0) yield [true, null, givenUpIn]
   for (const { id, fingerprint, owner, decree, askedIn, endsAt, result, isOfLease } of records) {
     const line = [true, id, fingerprint, owner, decree, askedIn, endsAt, result]
     yield isOfLease ? [...line, 1] : line
@@ -239,8 +258,12 @@ function* linesOf(limitBytes: number, records: Iterable<IdempotencyRecord>): Gen
 
 const endAfter = (reading: number): number => Math.ceil((reading + RECORD_MS) / STEP_MS) * STEP_MS
 
-/** Encodes an answer for its record. A successful cas answers with its own value, which a repeat brings along. */
+/**
+ * Encodes an answer for its record. A successful cas answers with its own value, which a repeat brings along. An
+ * `acquire` is recorded like a `lease`: each may repeat the other, and the state of the lock may have changed by then.
+ */
 function resultOf(answer: Answer, { op }: Operation): string {
+  if (op === 'acquire' && 'lease' in answer) return JSON.stringify({ lease: answer.lease })
   const ok = !('ok' in answer) || answer.ok
   const result = JSON.stringify(op === 'cas' && ok ? { ...answer, value: undefined } : answer)
   if (result.length <= KEPT_RESULT_CHARS_MAX) return result

@@ -23,7 +23,14 @@ import {
 import type { Answer, GetAnswer } from '../operations/answers.ts'
 import type { Reason } from '../operations/fields.ts'
 import { REPEATED, type Tag, tagOf } from '../operations/idempotency.ts'
-import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.ts'
+import {
+  type Abandon,
+  type Acquire,
+  type AnyLockRequest,
+  type LeaseAnswer,
+  type LockAnswer,
+  leaseEnded,
+} from '../operations/lease-operations.ts'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.ts'
 import { type Question, readQuestion } from '../operations/questions.ts'
 import type { RangeCondition } from '../operations/range-condition.ts'
@@ -172,7 +179,7 @@ export class KeyValueLaw implements Law {
     if (typeof read === 'string') return encodeJson({ refused: read })
     const tag = this.level < IDEMPOTENCY_LEVEL ? null : tagOf(decree)
     if (tag === null && read.op === 'put' && !('lease' in read)) return this.applyPut(read, number)
-    const operation = 'then' in read ? withVersions(read, earlier) : read
+    const operation = 'then' in read ? withVersions(read, earlier) : this.resolved(read)
     const attaches = isAttachedForm(decree)
     const carryOut = (): Answer => {
       const result = this.telling(
@@ -190,8 +197,13 @@ export class KeyValueLaw implements Law {
     return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
+  /** @internal Turns an `abandon` into the `end` of its lease, or of lease 0, which never exists. */
+  resolved(operation: Operation): Exclude<Operation, Abandon> {
+    return operation.op === 'abandon' ? { op: 'end', lease: this.leases.withHandle(operation.handle) ?? 0 } : operation
+  }
+
   /**
-   * Applies an operation with a tag. A request for a lock has one record, that of its lease. The tag on its other
+   * Applies an operation with a tag. A request for a lock has one record, that of its `lease` or `acquire`. The tag on its other
    * operations only names that request.
    */
   private once(tag: Tag, operation: Operation, now: Moment, owner: string | null, carryOut: () => Answer): Answer {
@@ -209,7 +221,7 @@ export class KeyValueLaw implements Law {
     const { lease, askedIn = 0 } = operation
     // Another attempt may have told its caller of a grant, so a lease that has ever got its lock is not withdrawn.
     const onlyWaits = this.hasLease(lease, owner) && this.leases.renewed(lease)?.locks.length === 0
-    return onlyWaits && this.records.withdraw(tag, lease, askedIn) ? carryOut() : { ended: false }
+    return onlyWaits && this.records.withdraw(tag, lease, askedIn, number) ? carryOut() : { ended: false }
   }
 
   /**
@@ -224,7 +236,7 @@ export class KeyValueLaw implements Law {
   }
 
   private carryOut(
-    operation: Operation,
+    operation: Exclude<Operation, Abandon>,
     now: Moment,
     asker: string | null,
     attaches: boolean,
@@ -255,13 +267,10 @@ export class KeyValueLaw implements Law {
         return this.records.limit(operation.bytes)
       case 'limitPrefix':
         return this.prefixes.set(operation, this.level, this.entries, leases)
-      case 'lease': {
-        const prefixes = writable ?? (operation.quota === undefined ? [] : [operation.quota])
-        const refusal = this.refusalByLeaseQuota(asker, prefixes) ?? this.refusalForLeases(leaseBytes(asker))
-        if (refusal !== null) return refusal
-        leases.grant(number, operation.ttl, asker)
-        return { lease: number }
-      }
+      case 'lease':
+        return this.beginLease(operation, number, asker, writable)
+      case 'acquire':
+        return this.acquire(operation, now, asker, writable)
       case 'end': {
         const { lease } = operation
         const ended = leases.has(lease)
@@ -272,11 +281,7 @@ export class KeyValueLaw implements Law {
       case 'lock':
       case 'share':
       case 'steal':
-        return leases.request(
-          operation,
-          now,
-          (moreBytes) => this.refusalByLockQuota(operation, moreBytes) ?? this.refusalForLeases(moreBytes),
-        )
+        return this.requestLock(operation, now)
       case 'free':
         return { freed: leases.free(operation, now) }
       case 'freeToken':
@@ -286,6 +291,37 @@ export class KeyValueLaw implements Law {
       default:
         return this.transact(operation, now, attaches)
     }
+  }
+
+  private beginLease(
+    { ttl, quota, handle }: Pick<Acquire, 'ttl' | 'quota' | 'handle'>,
+    lease: number,
+    asker: string | null,
+    writable?: readonly string[],
+  ): LeaseAnswer | Reason {
+    if (handle !== undefined && this.leases.withHandle(handle) !== undefined) return 'another lease has this "handle"'
+    const prefixes = writable ?? (quota === undefined ? [] : [quota])
+    const refusal = this.refusalByLeaseQuota(asker, prefixes) ?? this.refusalForLeases(leaseBytes(asker))
+    if (refusal === null) this.leases.grant(lease, ttl, asker, handle)
+    return refusal ?? { lease }
+  }
+
+  private requestLock(request: AnyLockRequest, now: Moment): LockAnswer | Reason {
+    const refusalFor = (bytes: number) => this.refusalByLockQuota(request, bytes) ?? this.refusalForLeases(bytes)
+    return this.leases.request(request, now, refusalFor)
+  }
+
+  private acquire(asked: Acquire, now: Moment, asker: string | null, writable?: readonly string[]): Answer | Reason {
+    const { lock, permits, value, wait, shared, seen = now.number } = asked
+    const request = { op: shared ? 'share' : 'lock', lock, lease: now.number, permits, value, wait } as const
+    if (this.leases.isFailedTry(request)) return { token: null }
+    const begun = this.beginLease(asked, now.number, asker, writable)
+    // A late attempt must not get the lock after a repeat has told their caller that the request is over.
+    if (typeof begun === 'string' || seen < this.records.givenUpIn) return begun
+    const placed = this.requestLock(request, now)
+    if (typeof placed !== 'string') return { ...begun, ...placed }
+    this.leases.end(now.number, now)
+    return placed
   }
 
   /**

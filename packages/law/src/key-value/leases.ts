@@ -9,9 +9,11 @@ import {
   type FreeToken,
   type FreeTokenAnswer,
   type LockAnswer,
+  type LockRequest,
   type LockState,
   leaseEnded,
   type RenewedLease,
+  type ShareRequest,
 } from '../operations/lease-operations.ts'
 import type { LockEntry, LockRange } from '../operations/lock-list.ts'
 import type { LockQuestion } from '../operations/questions.ts'
@@ -33,6 +35,9 @@ import type { Place } from './waiter-index.ts'
 
 /** V8's memory per lease, measured with bench/scenarios/state-memory.js. */
 export const LEASE_BYTES = 100
+
+/** V8's memory for a lease's handle, which is in two trees. */
+const HANDLE_BYTES = 80
 
 interface Lease {
   readonly ttl: number
@@ -69,6 +74,9 @@ export class Leases {
   private owned = new Tree<Owned, undefined>(byLease)
   /** The live leases that lost a lock to `steal` or `free`; see {@link renewed}. */
   private deprived = new Tree<number, undefined>(byNumber)
+  /** The handles of the live leases that have one (see `Acquire`), by lease, and those leases by handle. */
+  private handles = new Tree<number, number>(byNumber)
+  private byHandle = new Tree<number, number>(byNumber)
   private locks: Locks
   /** The memory of the leases, excluding their locks. */
   private usedBytes = 0
@@ -83,7 +91,7 @@ export class Leases {
 
   /** The estimated memory of leases and locks. Attaching a key to a lease is not charged. */
   get bytes(): number {
-    return this.usedBytes + this.locks.bytes
+    return this.usedBytes + HANDLE_BYTES * this.handles.size + this.locks.bytes
   }
 
   /** How many leases have not ended. */
@@ -102,7 +110,8 @@ export class Leases {
   get replacedBytes(): number {
     const { living, ended, owned, deprived, locks } = this
     const ofTrees = living.replacedBytes + ended.replacedBytes + owned.replacedBytes + deprived.replacedBytes
-    return this.droppedBytes + ofTrees + locks.replacedBytes
+    const ofHandles = this.handles.replacedBytes + this.byHandle.replacedBytes
+    return this.droppedBytes + ofTrees + ofHandles + locks.replacedBytes
   }
 
   /**
@@ -132,9 +141,17 @@ export class Leases {
   }
 
   /** Creates a lease. Its id `lease` must be higher than all earlier ones. */
-  grant(lease: number, ttl: number, owner: string | null = null): void {
+  grant(lease: number, ttl: number, owner: string | null = null, handle?: number): void {
     this.living.set(lease, { ttl, owner, locks: NO_LOCKS })
     this.count(owner, 1)
+    if (handle === undefined) return
+    this.handles.set(lease, handle)
+    this.byHandle.set(handle, lease)
+  }
+
+  /** Returns the live lease with this handle, if there is one. */
+  withHandle(handle: number): number | undefined {
+    return this.byHandle.get(handle)
   }
 
   /** The memory of an owner's leases, excluding their locks. */
@@ -175,6 +192,11 @@ export class Leases {
     if (!this.living.delete(lease)) return
     this.unshared.delete(lease)
     if (this.deprived.size > 0) this.deprived.delete(lease)
+    const handle = this.handles.get(lease)
+    if (handle !== undefined) {
+      this.handles.delete(lease)
+      this.byHandle.delete(handle)
+    }
     this.count(owner, -1)
     this.droppedBytes += leaseBytes(owner)
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
@@ -272,12 +294,17 @@ export class Leases {
     // A steal counts as repeated only if the lease holds the lock exclusively. Otherwise it must evict the other
     // holders.
     if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
-    if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
+    if (had === undefined) return this.isFailedTry(request) ? { token: null } : null
     // A lease may not switch between shared and exclusive. Treated as a repeat, a reader's request to write would
     // succeed while others still read.
     if (had.shared !== (request.op === 'share'))
       return `lease ${lease} holds the lock or waits for it in another mode: use another lease`
     return held === undefined ? { token: null, waiting: locks.positionOf(lock, lease) } : { token: held.token }
+  }
+
+  /** Whether a lease without a place at the lock would have to wait, and the request does not want that. */
+  isFailedTry(request: LockRequest | ShareRequest): boolean {
+    return !request.wait && !this.locks.isFreeFor(request.lock, placeFor(request))
   }
 
   /** Returns a refusal if the request would exceed the limit on locks per lease, or on waiters per lock. */
@@ -416,6 +443,8 @@ export class Leases {
     copy.owned = this.owned.copy()
     copy.locks = this.locks.copy(quotas)
     copy.deprived = this.deprived.copy()
+    copy.handles = this.handles.copy()
+    copy.byHandle = this.byHandle.copy()
     copy.usedBytes = this.usedBytes
     copy.bytesByOwner = new Map(this.bytesByOwner)
     return copy
@@ -424,7 +453,7 @@ export class Leases {
   /**
    * Yields the snapshot lines of leases and locks:
    *
-   * - `[lease,ttl]` for each lease, with its owner as a third value if it has one
+   * - `[lease,ttl]` for each lease, with its owner as a third value and its handle as a fourth, if it has them
    * - `[null,null,lease]` for each lease that lost a lock to `steal` or `free`
    * - `[null,lock,lease,permits,value]` for each holder or waiter. A holder adds its token and grant time, and a reader
    *   has "shared" as its permits
@@ -432,8 +461,10 @@ export class Leases {
    * A key's own line names its lease.
    */
   *lines(): Generator<readonly unknown[], undefined> {
-    for (const [lease, { ttl, owner }] of this.living.entries())
-      yield owner === null ? [lease, ttl] : [lease, ttl, owner]
+    for (const [lease, { ttl, owner }] of this.living.entries()) {
+      const handle = this.handles.get(lease)
+      yield handle !== undefined ? [lease, ttl, owner, handle] : owner === null ? [lease, ttl] : [lease, ttl, owner]
+    }
     for (const lease of this.deprived.keys()) yield [null, null, lease]
     for (const [name, place] of this.locks.places()) {
       const line = [null, name, place.lease, place.shared ? SHARED : place.permits, place.value]
@@ -447,8 +478,9 @@ export class Leases {
    */
   read([first, name, lease, mode, value, token, since]: readonly unknown[]): boolean {
     if (isVersion(first) && isVersion(name)) {
-      this.grant(first, name, isOwner(lease) ? lease : null)
-      return lease === undefined || isOwner(lease)
+      const handle = isVersion(mode) ? mode : undefined
+      this.grant(first, name, isOwner(lease) ? lease : null, handle)
+      return isOwner(lease) || lease === (handle === undefined ? undefined : null)
     }
     const of = isVersion(lease) ? this.living.get(lease) : undefined
     if (first !== null || !isVersion(lease) || of === undefined) return false

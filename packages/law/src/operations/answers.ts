@@ -1,8 +1,10 @@
 import { decodeFields, type Fields, isValue, isVersion, isWhole, type Reason } from './fields.ts'
 import {
+  type AcquireAnswer,
   type EndAnswer,
   type FreeAnswer,
   type FreeTokenAnswer,
+  isAcquireAnswer,
   isEndAnswer,
   isFreeAnswer,
   isFreeTokenAnswer,
@@ -70,6 +72,7 @@ export type Answer =
   | LeaseAnswer
   | EndAnswer
   | LockAnswer
+  | AcquireAnswer
   | UnlockAnswer
   | FreeAnswer
   | FreeTokenAnswer
@@ -95,6 +98,7 @@ export const readTransactAnswer = (answer: Uint8Array): TransactAnswer | Refusal
 export const readLeaseAnswer = (answer: Uint8Array): LeaseAnswer | Refusal => readAnswer(answer, isLeaseAnswer)
 export const readEndAnswer = (answer: Uint8Array): EndAnswer | Refusal => readAnswer(answer, isEndAnswer)
 export const readLockAnswer = (answer: Uint8Array): LockAnswer | Refusal => readAnswer(answer, isLockAnswer)
+export const readAcquireAnswer = (answer: Uint8Array): AcquireAnswer | Refusal => readAnswer(answer, isAcquireAnswer)
 export const readUnlockAnswer = (answer: Uint8Array): UnlockAnswer | Refusal => readAnswer(answer, isUnlockAnswer)
 export const readFreeAnswer = (answer: Uint8Array): FreeAnswer | Refusal => readAnswer(answer, isFreeAnswer)
 export const readFreeTokenAnswer = (answer: Uint8Array): FreeTokenAnswer | Refusal =>

@@ -9,7 +9,7 @@ export interface GrantLease {
   readonly op: 'lease'
   readonly ttl: number
   /** The prefix whose limit the lease counts against. A priest adds it for an entry of its rights file. */
-  readonly quota?: string
+  readonly quota?: string | undefined
 }
 export interface EndLease {
   readonly op: 'end'
@@ -59,6 +59,24 @@ export interface FreeToken extends Omit<FreeLock, 'op' | 'lease'> {
   readonly op: 'freeToken'
   readonly all: boolean
 }
+/** Begins a lease and asks for a lock with it, from feature level 11 on. A failed or refused request leaves no lease. */
+export interface Acquire extends Omit<GrantLease, 'op'>, Omit<LockRequest, 'op' | 'lease'> {
+  readonly op: 'acquire'
+  /** Whether the lease is a reader, as with `share`. */
+  readonly shared: boolean
+  /** A random number by which a sender that gets no answer can still end the lease. See {@link Abandon}. */
+  readonly handle?: number | undefined
+  /**
+   * With a tag: a decree that had passed before this attempt began. If any tagged request has given up its lock since,
+   * it may have been this one. Then only the lease is begun, and the sender asks for the lock if it still wants it.
+   */
+  readonly seen?: number | undefined
+}
+/** Ends the lease that an `acquire` with this handle has begun, like `end`. */
+export interface Abandon {
+  readonly op: 'abandon'
+  readonly handle: number
+}
 export type LeaseOperation = GrantLease | EndLease | AnyLockRequest | Unlock | FreeLock | FreeToken
 
 export interface LeaseAnswer {
@@ -76,6 +94,8 @@ export interface LockAnswer {
   readonly token: number | null
   readonly waiting?: number
 }
+/** The answer to `acquire`. It has no `lease` if a try has failed, and no `token` if only the lease was begun. */
+export type AcquireAnswer = Partial<LeaseAnswer & LockAnswer>
 /** The answer to `unlock`. `released` is false if the lease neither held the lock nor waited for it. */
 export interface UnlockAnswer {
   readonly released: boolean
@@ -99,6 +119,8 @@ export const BAD_LOCK = `the name of a lock is not a string of 1 to ${LOCK_TEXT_
 const BAD_LOCK_VALUE = `the value of a lock is not a string of up to ${LOCK_TEXT_BYTES_MAX} bytes as JSON`
 const BAD_PERMITS = `the "permits" of a lock are a whole number from 1 to ${PERMITS_MAX}`
 const BAD_TOKEN = 'a "token" is a whole number from 1'
+const BAD_HANDLE = 'a "handle" is a whole number from 1'
+const BAD_ACQUIRE = '"shared" is true or false, and "seen" a whole number'
 const BAD_WAIT = '"wait" is neither true nor false'
 
 export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseOperation>): LeaseOperation | Reason {
@@ -125,6 +147,22 @@ export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseO
   return op === 'share' ? { op, lock, lease, value, wait } : { op, lock, lease, permits: allowed, value, wait }
 }
 
+/** Reads an `acquire` by the rules of the two operations that it combines. */
+export function acquireOf(fields: Fields<Acquire>): Acquire | Reason {
+  const { shared = false, handle, seen } = fields
+  if (typeof shared !== 'boolean' || !(seen === undefined || isWhole(seen))) return BAD_ACQUIRE
+  if (!(handle === undefined || isVersion(handle))) return BAD_HANDLE
+  const grant = leaseOperationOf('lease', fields)
+  if (typeof grant === 'string') return grant
+  const request = leaseOperationOf(shared ? 'share' : 'lock', { ...fields, lease: 1 })
+  if (typeof request === 'string') return request
+  const { lock, permits = 1, value, wait } = request as LockRequest
+  return { ...(grant as GrantLease), op: 'acquire', lock, permits, value, wait, shared, handle, seen }
+}
+
+export const abandonOf = ({ handle }: Fields<Abandon>): Abandon | Reason =>
+  isVersion(handle) ? { op: 'abandon', handle } : BAD_HANDLE
+
 export const isLock = (lock: unknown): lock is string => isLockText(lock) && lock.length > 0
 
 /**
@@ -144,6 +182,9 @@ export const isFreeTokenAnswer = (fields: Fields<FreeTokenAnswer>): boolean =>
   isFreeAnswer(fields) && isWhole(fields.holders)
 export const isLockAnswer = ({ token, waiting }: Fields<LockAnswer>): boolean =>
   isVersion(token) || (token === null && (waiting === undefined || isVersion(waiting)))
+
+export const isAcquireAnswer = (fields: Fields<AcquireAnswer>): boolean =>
+  isVersion(fields.lease) ? fields.token === undefined || isLockAnswer(fields) : fields.token === null
 
 /** A holder of a lock. */
 export interface Holder {

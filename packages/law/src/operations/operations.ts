@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '../encoding.ts'
 import {
+  ACQUIRE_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,
   IDEMPOTENCY_LEVEL,
@@ -25,7 +26,14 @@ import {
   startsWith,
 } from './fields.ts'
 import { tagOf } from './idempotency.ts'
-import { type LeaseOperation, leaseOperationOf } from './lease-operations.ts'
+import {
+  type Abandon,
+  type Acquire,
+  abandonOf,
+  acquireOf,
+  type LeaseOperation,
+  leaseOperationOf,
+} from './lease-operations.ts'
 import { namesOf, type Row, type Shown, writes } from './row.ts'
 import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.ts'
 
@@ -44,6 +52,8 @@ export type Operation =
   | LimitRecords
   | Transact
   | LeaseOperation
+  | Acquire
+  | Abandon
 
 export interface Put {
   readonly op: 'put'
@@ -178,6 +188,20 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     shown: { bytes: 'number' },
     text: ({ bytes }) => `limitRecords ${bytes}`,
   },
+  acquire: {
+    level: ACQUIRE_LEVEL,
+    read: acquireOf,
+    accesses: ({ lock }) => writes('the lock', lock),
+    shown: { lock: 'string', ttl: 'number' },
+    text: ({ lock, ttl, shared }) => `acquire ${lock}${shared ? ' as a reader' : ''} with a lease for ${ttl} ms`,
+  },
+  abandon: {
+    level: ACQUIRE_LEVEL,
+    read: abandonOf,
+    accesses: () => [],
+    shown: { handle: 'number' },
+    text: ({ handle }) => `end the lease with handle ${handle}`,
+  },
 }
 
 function transactionRows() {
@@ -289,7 +313,7 @@ export const maySetTtl = (body: Uint8Array): boolean =>
  * them. Any other body gets `FIRST_LEVEL`, and is left for the law to judge.
  */
 export function levelOfOperation(body: Uint8Array): number {
-  if (tagOf(body) !== null) return IDEMPOTENCY_LEVEL
-  if (startsWith(body, LEASED_PUT_START)) return LEASES_LEVEL
-  return HEADS.find((head) => hasHead(body, head))?.level ?? FIRST_LEVEL
+  const head = HEADS.find((each) => hasHead(body, each))
+  const level = startsWith(body, LEASED_PUT_START) ? LEASES_LEVEL : (head?.level ?? FIRST_LEVEL)
+  return tagOf(body) === null ? level : Math.max(level, IDEMPOTENCY_LEVEL)
 }

@@ -39,7 +39,7 @@ const stackOf = (error: unknown): string =>
 
 /** Events that every priest logs during an election. The candidate's own lines summarize them. */
 const ELECTION_ANSWERS = ['hears none', 'promises', 'refuses', 'refused', 'hears']
-const LOCKS_AND_LEASES = ['lease', 'end', 'expire', 'lock', 'share', 'steal', 'unlock', 'free']
+const LOCKS_AND_LEASES = ['lease', 'end', 'expire', 'lock', 'share', 'steal', 'unlock', 'free', 'acquire', 'abandon']
 const BOOKKEEPING = ['session', 'farewell', 'void', 'forget', 'presides', 'sweep', ...LOCKS_AND_LEASES]
 
 /** Whether the `brief` log format hides this line. What remains shows absences, elections and passed writes. */

@@ -129,7 +129,7 @@ export class ClientRecord {
       if (!hasKeys) return
       const operation = body.length < LEASE_BODY_BYTES ? nameOfOperation(body) : undefined
       if (operation === 'lease') this.leaseRequests = (this.leaseRequests ?? new Set<number>()).add(request.id)
-      else if (operation !== 'end') this.lastOfFrame = body
+      else if (operation !== 'end' && operation !== 'abandon') this.lastOfFrame = body
     } else if (request.type === 'inquiry') {
       this.asked(now, null)
       if (!hasKeys || isEmptyQuestion(request.body)) return

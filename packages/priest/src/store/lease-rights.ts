@@ -1,4 +1,5 @@
 import {
+  acquireBody,
   isRenewal,
   type KeyValueLaw,
   leaseBody,
@@ -62,8 +63,9 @@ export function withLeaseQuota(
 ): Uint8Array | null {
   const quota = account === null ? law.leaseQuotaOf(write) : undefined
   const read = quota === undefined ? '' : readOperation(body)
-  if (typeof read === 'string' || read.op !== 'lease') return null
-  const [limited, tag] = [leaseBody(read.ttl, quota), tagOf(body)]
+  if (typeof read === 'string' || (read.op !== 'lease' && read.op !== 'acquire')) return null
+  const limited = read.op === 'lease' ? leaseBody(read.ttl, quota) : acquireBody({ ...read, quota })
+  const tag = tagOf(body)
   return tag === null ? limited : withTag(limited, tag)
 }
 
@@ -86,18 +88,19 @@ export const bodyRuleOf =
  */
 export function mayBeRelease(body: Uint8Array): boolean {
   const name = body.length <= RELEASE_BYTES_MAX ? nameOfOperation(body) : null
-  return name === 'end' || name === 'unlock'
+  return name === 'end' || name === 'abandon' || name === 'unlock'
 }
 
 /** Returns an id for the lease that a body ends, or for the lock or queue position that it gives up; otherwise null. */
 export function freedBy(
   body: Uint8Array,
   { name, write }: Pick<Rights, 'name' | 'write'>,
-  law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace' | 'releasesBeyond'>,
+  law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace' | 'releasesBeyond' | 'resolved'>,
 ): string | null {
-  const read = mayBeRelease(body) ? readOperation(body) : ''
-  if (typeof read === 'string' || (read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, name))
-    return null
+  const asked = mayBeRelease(body) ? readOperation(body) : ''
+  if (typeof asked === 'string') return null
+  const read = law.resolved(asked)
+  if ((read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, name)) return null
   if (law.releasesBeyond(read, write)) return null
   if (read.op === 'end') return `${read.lease}`
   return law.hasPlace(read.lock, read.lease) ? `${read.lease} ${read.lock}` : null

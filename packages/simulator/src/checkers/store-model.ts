@@ -48,6 +48,7 @@ export interface Evaluated {
 
 /** Stands for any refusal, since the model does not know the law's texts. */
 export const REFUSED = { refused: true } as const
+const FAILED_TRY = { token: null } as const
 const FREE: Lock = { holders: [], waiting: [] }
 
 /** The values that things have had, each from some decree on. */
@@ -93,6 +94,8 @@ export class StoreModel {
   readonly taken: (Holder & { readonly lock: string; readonly decree: number })[] = []
   /** The operations that were not refused, by decree. */
   readonly operations = new Map<number, Operation>()
+  /** The leases that were begun with a handle, by handle. */
+  private readonly handles = new Map<number, number>()
   private readonly texts = new Map<number, string>()
 
   /** Returns the decrees whose operation has any of these parts in its JSON, apart from its conditions. */
@@ -151,6 +154,15 @@ export class StoreModel {
       case 'lease':
         this.leases.set(decree, decree, asked.ttl)
         return { lease: decree }
+      case 'acquire': {
+        if (asked.handle !== undefined) this.handles.set(asked.handle, decree)
+        const answer = this.request(decree, { ...asked, op: asked.shared ? 'share' : 'lock', lease: decree })
+        if (answer === FAILED_TRY) return answer
+        this.leases.set(decree, decree, asked.ttl)
+        return { lease: decree, ...answer }
+      }
+      case 'abandon':
+        return { ended: this.end(decree, this.handles.get(asked.handle) ?? 0) }
       case 'end':
         return { ended: this.end(decree, asked.lease) }
       case 'lock':
@@ -259,7 +271,7 @@ export class StoreModel {
       if (had.shared !== shared) return REFUSED
     } else {
       const queued = { holders, waiting: [...waiting, place] }
-      if (!asked.wait && !(waiting.length === 0 && mayGrant(queued))) return { token: null }
+      if (!asked.wait && !(waiting.length === 0 && mayGrant(queued))) return FAILED_TRY
       this.grant(decree, name, queued)
     }
     const now = this.lockAfter(decree, name)
