@@ -54,7 +54,7 @@ test('paxon and paxon/client offer the whole client library, but for what only c
   const index = read('packages/citizen/src/index.ts')
   const plans = exportedBy(index.replace(/^export [^;']*'(?!\.\/plans\/|\.\/ask-clients|\.\/internal-options).*/gm, ''))
   const ownWrites = ['NotingOptions', 'OWN_WRITES', 'OwnWrites', 'Span']
-  const internal = [...plans, ...ownWrites, 'leaseAgeMs', 'HandedWrites', 'Once', 'Withdrawal']
+  const internal = [...plans, ...ownWrites, 'leaseAgeMs', 'internals']
   const names = [...Object.keys(citizen), ...exportedBy(index)].filter((name) => !internal.includes(name))
   expect(exportedBy(read('packages/parliament/src/library-client.ts'))).toEqual([...new Set(names)].sort())
 })

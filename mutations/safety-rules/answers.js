@@ -186,7 +186,7 @@ export const ANSWERS = [
   },
   {
     name: 'granted-after-409',
-    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'once === null && token === null', 'token === null'],
+    edit: ['packages/http/src/leases-and-locks.ts', 'request.once !== null || token !== null', 'token !== null'],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'a repeat that gives up gets no 409'],
   },
   {
@@ -196,7 +196,7 @@ export const ANSWERS = [
   },
   {
     name: 'replay-without-renewal',
-    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'await this.#renew(lease, options)', ''],
+    edit: ['packages/http/src/leases-and-locks.ts', 'if (first === answer) this.renewedAt', 'if (true) this.renewedAt'],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'with time that it really has'],
   },
   {
@@ -206,7 +206,7 @@ export const ANSWERS = [
   },
   {
     name: 'attempt-asks-again',
-    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'this.#shared ??= await', 'this.#shared = await'],
+    edit: ['packages/http/src/leases-and-locks.ts', 'request.once === null && error instanceof', 'error instanceof'],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'an attempt that still waits does not ask anew'],
   },
   {
@@ -221,7 +221,7 @@ export const ANSWERS = [
   },
   {
     name: 'unwithdrawn-as-none',
-    edit: ['packages/citizen/src/locks/handed-attempt.ts', 'return this.#placed.size > 0', 'return false'],
+    edit: ['packages/http/src/leases-and-locks.ts', 'if (!this.mayHavePlace) return cause', 'return cause'],
     test: ['packages/http/test/idempotency.heavy.test.ts', 'an outcome of none is true'],
   },
   {

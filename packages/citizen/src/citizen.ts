@@ -5,9 +5,7 @@ import { type ClientsQuestion, checkOptionsOf, type ParliamentError, type Priest
 import { accountLimitsOf, accountsOf } from './accounts/account-calls.ts'
 import type { Accounts } from './accounts/accounts.ts'
 import type { Caller } from './calls/caller.ts'
-import { callsOnce, type Once } from './calls/once.ts'
 import { closedError } from './errors.ts'
-import { type HandedWrites, writesThrough } from './handed-writes.ts'
 import type { StandardSchema } from './json/json-codec.ts'
 import { JsonKeys, type JsonOptions } from './json/json-keys.ts'
 import { type AtomicallyOptions, atomically } from './keys/atomically.ts'
@@ -62,7 +60,6 @@ import { type LeadOptions, lead } from './lasting/lead.ts'
 import { type Registration, register } from './lasting/register.ts'
 import type { LastingOptions } from './lasting/retry-loop.ts'
 import type { LawClient } from './law-client.ts'
-import type { HandedLeases, Writing } from './locks/handed-leases.ts'
 import type { HeldLock } from './locks/held-lock.ts'
 import type { Leader } from './locks/leaders.ts'
 import { type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.ts'
@@ -97,7 +94,7 @@ import {
   optionsFrom,
   type UrlOptions,
 } from './options.ts'
-import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.ts'
+import { endInOrder, type Parts, partsFor, webLocksOf } from './parts.ts'
 import { type Inquired, inquire, type Proposed, propose } from './raw-calls.ts'
 import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.ts'
 import type { HistoryOptions, KeyHistory } from './watches/history.ts'
@@ -656,19 +653,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Gives the HTTP API access to this citizen's leases and locks, and to the state of its account's rate limit.
+   * Returns what the HTTP API needs to make calls of its own through this citizen.
    * @internal
    */
-  static handed(citizen: Citizen, writing?: Writing): HandedLeases {
-    return handedLeasesOf(citizen.#parts, writing)
-  }
-
-  /**
-   * Gives the HTTP API this citizen's writes for a request with an `Idempotency-Key`.
-   * @internal
-   */
-  static once(citizen: Citizen, once: Once): HandedWrites {
-    return writesThrough(callsOnce(citizen.#calls, once))
+  static partsOf(citizen: Citizen): Pick<Parts, 'calls' | 'clock' | 'watches'> {
+    return citizen.#parts
   }
 
   /**

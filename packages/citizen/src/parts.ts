@@ -13,7 +13,6 @@ import {
 } from '@paxon/messenger'
 import { type ClientWords, clientWord, LEASES_NAMED_MAX, ParliamentError, RELEASE, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.ts'
-import type { LawCalls } from './calls/law-calls.ts'
 import { AddressBook, addressesFrom } from './connection/addresses.ts'
 import { LastSeen } from './connection/last-seen.ts'
 import type { Introduction } from './connection/priest-connection.ts'
@@ -23,7 +22,6 @@ import { closedError } from './errors.ts'
 import { RELAYED } from './internal-options.ts'
 import { KeyQueues } from './keys/key-queues.ts'
 import { NamedCalls } from './law-client.ts'
-import { HandedLeases, type Writing, writingThrough } from './locks/handed-leases.ts'
 import { LeaseRenewer } from './locks/lease-renewer.ts'
 import { LockTaker } from './locks/locks.ts'
 import { OnceQueues } from './locks/once-queues.ts'
@@ -128,12 +126,6 @@ export const webLocksOf = (
     times: calls.times(),
     clientId: randomHex(16),
   })
-
-export function handedLeasesOf({ calls: all, clock, watches }: Parts, writing?: Writing): HandedLeases {
-  const calls = writing === undefined ? all : writingThrough(all, writing)
-  const locksOver = (through: LawCalls, leases: LeaseRenewer) => new LockTaker(through, clock, leases, watches)
-  return new HandedLeases(calls, clock, locksOver, all.list, all.pending.limit)
-}
 
 /**
  * Wraps a clock so that its timers do not inherit the caller's async context. One timer may serve many calls, and must

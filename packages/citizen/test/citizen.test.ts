@@ -1,4 +1,4 @@
-import { isRenewal, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
+import { isRenewal, KEY_BYTES_MAX, renewQuestion, VALUE_BYTES_MAX } from '@paxon/law'
 import type { Network } from '@paxon/messenger'
 import type { CitizenRequest } from '@paxon/wire'
 import {
@@ -9,7 +9,7 @@ import {
   withoutPresident,
 } from '../../../testing/citizen/fake-priest.ts'
 import { failure, World } from '../../../testing/citizen/world.ts'
-import { BODY_BYTES_MAX, Citizen } from '../src/index.ts'
+import { BODY_BYTES_MAX, Citizen, internals } from '../src/index.ts'
 
 describe('the calls of a citizen', () => {
   test('put, get, delete and cas', async () => {
@@ -182,7 +182,8 @@ describe('what a citizen sends', () => {
     const { world, alpha, citizen } = onePriest()
     alpha.script = (request) => (request.type === 'inquiry' ? null : alpha.answer(request))
     const gets = Array.from({ length: 1_500 }, () => citizen.get('a'))
-    const ends = Promise.allSettled([...gets, Citizen.handed(citizen).renew(7, undefined, {})])
+    const renewal = Citizen.partsOf(citizen).calls.inquiry(() => renewQuestion([7]), internals.vital(), String)
+    const ends = Promise.allSettled([...gets, renewal])
     await world.pass(100)
     expect(alpha.asked('inquiry').filter(({ body }) => isRenewal(body))).toHaveLength(1)
     citizen.close()

@@ -1,6 +1,6 @@
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
-import { DoorFull, HUNG_UP } from './error-statuses.ts'
+import { DoorFull } from './error-statuses.ts'
 import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.ts'
 
 /** The state of one HTTP connection. */
@@ -19,8 +19,6 @@ export interface Caller {
   agent?: string | undefined
   /** The unanswered request. Stays set if its answer closes the connection. */
   request: { callerGone(): void } | null
-  /** Aborted when the connection closes. It ends the retries of a write, and costs no controller for each one. */
-  readonly closing: AbortController
   /** Response bytes that are produced but not written yet. They count as unread. */
   heldBytes: number
   /** The size of the last response, used to estimate the next. */
@@ -55,7 +53,6 @@ export class Callers {
     if (known !== undefined) return known
     const caller: Caller = {
       connection,
-      closing: new AbortController(),
       admitted: null,
       record: null,
       request: null,
@@ -139,7 +136,6 @@ export class Callers {
     caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
-    caller.closing.abort(HUNG_UP)
     caller.record?.leave()
   }
 }

@@ -1,4 +1,5 @@
 import { Citizen, RELAYED } from '@paxon/citizen'
+import { LIVE_LEVEL } from '@paxon/law'
 import type { HttpExchange } from '@paxon/messenger'
 import { type Bearer, type HttpCounts, type HttpDoor, type HttpHost, LIMITED_PART } from '@paxon/priest'
 import { badRequest, ParliamentError, stretched } from '@paxon/wire'
@@ -190,6 +191,7 @@ export class Door implements HttpDoor {
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const { citizen, writes } = this.clientOf(bearer)
     request.writes = writes
+    request.level = this.host.level?.() ?? LIVE_LEVEL
     await route.serve({
       citizen,
       request,
@@ -253,7 +255,7 @@ export class Door implements HttpDoor {
     const isAccount = entry !== null && secret?.version !== undefined
     const client = {
       citizen,
-      writes: isAccount ? new AccountWrites(entry, bearer, Citizen.handed(citizen).limit, this.limited) : null,
+      writes: isAccount ? new AccountWrites(entry, bearer, this.limited) : null,
     }
     this.clients.set(key, client)
     here.ended?.addEventListener('abort', () => {

@@ -1,4 +1,3 @@
-import { Withdrawal } from '@paxon/citizen'
 import { type ErrorCode, type Outcome, ParliamentError } from '@paxon/wire'
 
 /** The statuses of errors, with what each means. */
@@ -81,9 +80,6 @@ export class RecordsFull extends DoorFull {
     )
   }
 }
-
-/** The abort reason for the write of a caller that has closed its connection. */
-export const HUNG_UP = new Withdrawal('ABORTED', 'The caller has hung up.', 'none')
 
 /**
  * Returns an error's response headers, as alternating names and values.

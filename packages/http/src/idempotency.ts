@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto'
-import type { Once } from '@paxon/citizen'
+import type { internals } from '@paxon/citizen'
 import {
+  encodeJson,
   FINGERPRINT_CHARS,
   ID_REUSED,
   KEPT_RESULT_CHARS_MAX,
   type LostAnswer,
   ONCE_ID_CHARS,
-  type OnceRefusal,
   REPEATED,
-  type Repeated,
+  readOnceRefusal,
   type Tag,
 } from '@paxon/law'
 import type { HttpExchange } from '@paxon/messenger'
@@ -57,19 +57,20 @@ export class ResultLost extends HttpError {
 }
 
 /** One attempt of a request with a key. */
-export class KeyedRequest implements Once {
+export class KeyedRequest {
   /** Whether its last write had been carried out before. */
   isReplay = false
+  /** Whether no other attempt is known to have asked since this one arrived, as of the last answer. */
   isLatest = true
+  /** A decree that had passed before this attempt arrived. */
+  readonly arrivedAfter: number
   private readonly key: string
   private readonly entry: string | null
   private readonly fingerprint: string
-  private readonly arrivedAfter: number
 
   /**
    * @param entry the caller's account or rights-file entry, since each has its own keys
    * @param request the route and its arguments, without those that only say how long this attempt may take
-   * @param arrivedAfter a decree that had passed before this attempt arrived
    */
   constructor(key: string, entry: string | null, request: unknown, arrivedAfter: number) {
     this.arrivedAfter = arrivedAfter
@@ -78,18 +79,24 @@ export class KeyedRequest implements Once {
     this.fingerprint = digestOf(request, FINGERPRINT_CHARS)
   }
 
+  /** Returns the tag of the request's write with this index, from 0. */
   tagOf(step: number): Tag {
     return { id: digestOf([this.entry, this.key, step], ONCE_ID_CHARS), fingerprint: this.fingerprint }
   }
 
-  answered(refusal: OnceRefusal | null): Repeated | null {
+  /**
+   * Returns `answer` itself if the write was carried out now, and the earlier answer if it was a repeat.
+   * @throws ParliamentError if there is no result to give
+   */
+  firstAnswer(answer: internals.Answer): internals.Answer {
+    const refusal = readOnceRefusal(answer.body)
     this.isReplay = refusal?.refused === REPEATED
     this.isLatest = refusal?.refused !== REPEATED || refusal.askedIn <= this.arrivedAfter
-    if (refusal === null) return null
+    if (refusal === null) return answer
     if (refusal.refused === ID_REUSED) throw new KeyReused()
     if (refusal.refused !== REPEATED) throw new RecordsFull(refusal.retryMs)
     if ('lost' in refusal.answer) throw new ResultLost(refusal.decree, refusal.answer)
-    return refusal
+    return { ...answer, decree: refusal.decree, body: encodeJson(refusal.answer) }
   }
 }
 

@@ -14,7 +14,8 @@
  * - limited-writes.ts and time-ahead.ts queue, order or reject the writes of rate-limited accounts.
  * - queue-wait.ts is the wait that those queues and the shares have in common.
  *
- * idempotency.ts turns the header `Idempotency-Key` into the tags by which the law carries out a write only once.
+ * Writes go through petitions.ts. idempotency.ts turns the header `Idempotency-Key` into the tags by which the law
+ * carries out a write only once. leases-and-locks.ts has the steps of a request for a lease or a lock.
  *
  * watch-and-lock-streams.ts and history-and-past.ts stream responses as lines of JSON, and use relays.ts for history
  * that only other priests still have.

@@ -1,11 +1,8 @@
-import { type Citizen, Withdrawal } from '@paxon/citizen'
+import { internals } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { HUNG_UP } from './error-statuses.ts'
 import { waitedTooLong, waitInQueue } from './queue-wait.ts'
 import { isTooLate, startAt, textBytesIn, type WriteLimits } from './time-ahead.ts'
-
-type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
 const NO_LIMITS: WriteLimits = { rate: null, bandwidth: null }
 
@@ -23,23 +20,24 @@ export interface WriteCall {
   readonly deadlineMs: number | undefined
 }
 
-/** A write's link to its HTTP request. */
+/** The HTTP request of a write. */
 export interface Writer {
-  readonly call: WriteCall
   readonly program: string
-  /** The size of the request body. */
-  readonly bytes: number
-  readonly deadlineAt: number
-  readonly isGone: () => boolean
-  /** Returns the signal of the request's waits, which `stop` aborts. Called only if the write has to wait. */
-  readonly signal: () => AbortSignal
-  readonly stop: (why: ParliamentError) => void
+  readonly isGone: boolean
+  /** The signal of the request's waits, which `stop` aborts. */
+  readonly signal: AbortSignal
+  stop(why: ParliamentError): void
 }
 
 /** A write of an account, from when its body has arrived until it has its result. */
 export class AccountWrite {
   readonly writer: Writer
+  readonly call: WriteCall
   readonly account: string
+  readonly program: string
+  /** The size of the request body. */
+  readonly bytes: number
+  readonly startedAt: number
   /**
    * The rate limit error that has delayed this write, or null. It may be the error of an earlier write of the same
    * account.
@@ -52,52 +50,49 @@ export class AccountWrite {
   awaitsShare = false
   readonly deadlineAt: number
   readonly isRelease: boolean
-  isWithdrawn = false
+  /** Whether the write waits its turn. Releases and reads are retried on their own. */
+  readonly isQueued: boolean
+  /** The callback that ends the write's wait, while it waits. */
+  readonly waiting = new Set<() => void>()
+  /** Why the write is not sent again, or null. An attempt in flight still gets its answer. */
+  withdrawal: ParliamentError | null = null
   private textBytes: number | null = null
-  private readonly withdrawal = new AbortController()
 
-  constructor(writer: Writer, { name }: AccountWrites) {
-    this.account = name
+  constructor(
+    writer: Writer,
+    call: WriteCall,
+    more: Pick<AccountWrite, 'account' | 'bytes' | 'startedAt' | 'deadlineAt'>,
+  ) {
     this.writer = writer
-    this.deadlineAt = writer.deadlineAt
-    this.isRelease = writer.call.kind === 'release'
+    this.call = call
+    this.program = writer.program
+    this.account = more.account
+    this.bytes = more.bytes
+    this.startedAt = more.startedAt
+    this.deadlineAt = more.deadlineAt
+    this.isRelease = call.kind === 'release'
+    this.isQueued = call.kind === 'write' || call.kind === 'lock'
   }
 
   get chargedBytes(): number {
-    this.textBytes ??= textBytesIn(this.writer.call.texts)
+    this.textBytes ??= textBytesIn(this.call.texts)
     return this.textBytes
-  }
-
-  /** The abort signal for the write's `Citizen` calls. An attempt in flight at the abort still gets its answer. */
-  get signal(): AbortSignal {
-    return this.withdrawal.signal
-  }
-
-  /** Stops the retries of a write whose caller has gone. */
-  abandon(): void {
-    this.isWithdrawn = true
-    this.withdrawal.abort(HUNG_UP)
   }
 
   /** Ends a write that the rate limit has delayed. */
   withdraw(cause: ParliamentError): void {
-    if (this.isWithdrawn) return
-    this.isWithdrawn = true
     const message = `Too many writes wait already, since ${cause.message}. Nothing was decreed.`
-    const why = new Withdrawal('OVERLOADED', message, 'none', { cause })
-    this.withdrawal.abort(why)
-    if (!this.isRelease) this.writer.stop(why)
+    this.withdrawal ??= new ParliamentError('OVERLOADED', message, 'none', { cause })
+    if (!this.isRelease) this.writer.stop(this.withdrawal)
   }
 }
 
 /**
- * The pending writes of one account, made since it last changed. They share a `Citizen`, which sends its writes in
- * order. While the account is rate-limited, that citizen gets only a few at a time, and the others wait here, where
- * their order can follow what their callers do.
+ * The pending writes of one account, made since it last changed. They share a `Citizen`, which returns each write that
+ * the account's rate limit refuses. Writes then wait here, where their order can follow what their callers do.
  */
 export class AccountWrites {
   readonly name: string
-  private readonly limit: AccountLimit
   private readonly limited: LimitedWrites
   /** The writes that the rate limit has not delayed. */
   private readonly unhindered = new Set<AccountWrite>()
@@ -109,11 +104,14 @@ export class AccountWrites {
    */
   private callersLeaveUntil = Number.NEGATIVE_INFINITY
   private readonly bearer: Bearer
-  /** Callbacks that each hand a waiting write to the citizen, oldest first. */
-  private readonly waiting = new Set<() => void>()
-  /** How many writes the citizen has. */
+  /** The writes that have had to wait, and have no answer yet. The account counts as limited while there are any. */
+  private readonly delayed = new Set<AccountWrite>()
+  /** How many queued writes the citizen has. */
   private sending = 0
-  /** How many it may have while the account is rate-limited: one after a refusal, and one more for each answer. */
+  /**
+   * How many it may have while the account is limited: none during the pause after a refusal, then one, and one more
+   * for each answer.
+   */
   private window = 1
   /**
    * How many places go to the newest write. Each was left by the oldest, when its caller hung up. The callers of the
@@ -122,21 +120,15 @@ export class AccountWrites {
   private freePlaces = 0
   private lastRefusal: ParliamentError | null = null
 
-  constructor(name: string, bearer: Bearer, limit: AccountLimit, limited: LimitedWrites) {
+  constructor(name: string, bearer: Bearer, limited: LimitedWrites) {
     this.bearer = bearer
     this.name = name
     this.limited = limited
-    this.limit = limit
-    limit.onRefused = (refusal) => {
-      this.lastRefusal = refusal
-      this.window = 1
-      for (const write of this.unhindered) this.hold(write, refusal)
-    }
   }
 
-  /** The latest refusal while writes wait for the rate limit, here or in the citizen; otherwise null. */
+  /** The latest refusal while writes wait for the rate limit; otherwise null. */
   private get refusal(): ParliamentError | null {
-    return this.limit.refusal ?? (this.waiting.size > 0 ? this.lastRefusal : null)
+    return this.delayed.size > 0 ? this.lastRefusal : null
   }
 
   /**
@@ -149,67 +141,89 @@ export class AccountWrites {
     else this.hold(write, refusal)
     try {
       // Always attempt a release (ending a lease) once: if it frees something, the rate limit does not apply.
-      if (!write.isRelease) write.signal.throwIfAborted()
+      if (write.withdrawal !== null && !write.isRelease) throw write.withdrawal
       return await work()
     } finally {
-      this.unhindered.delete(write)
-      this.line.delete(write)
+      for (const writes of [this.unhindered, this.line, this.delayed]) writes.delete(write)
       this.limited.leave(write)
     }
   }
 
   /**
-   * Runs the part of a write that calls the citizen, when the queue lets it start. Releases and reads are not queued.
-   * @param work gets the remaining deadline in ms if the write has waited
+   * Asks for one decree of a write when it is that write's turn, and again after each refusal by the rate limit.
+   * @param attempt gets the remaining deadline in ms if the write has waited
    */
-  async queued<T>(write: AccountWrite, work: (leftMs: number | null) => Promise<T>): Promise<T> {
-    if (write.isRelease || write.writer.call.kind === 'read') return work(null)
-    const { refusal } = this
+  async paced<T>(write: AccountWrite, attempt: (leftMs: number | null) => Promise<T>): Promise<T> {
+    const places = write.isQueued ? 1 : 0
     const begin = () => {
-      this.sending += 1
+      this.sending += places
     }
-    let leftMs: number | null = null
-    if (refusal === null || (this.waiting.size === 0 && this.sending < this.window)) begin()
-    else {
-      const [signal, { deadlineAt }] = [write.writer.signal(), write]
-      const tooLate = () => waitedTooLong(this.lastRefusal ?? refusal)
-      leftMs = await waitInQueue(this.limited.clock, this.waiting, { signal, deadlineAt, begin, tooLate })
+    for (let refusal = write.isQueued && this.sending >= this.window ? this.refusal : null; ;) {
+      let leftMs: number | null = null
+      if (refusal === null) begin()
+      else leftMs = await this.wait(write, refusal, begin)
+      refusal = null
+      const { lastRefusal } = this
+      try {
+        return await attempt(leftMs)
+      } catch (error) {
+        if (!(error instanceof ParliamentError && error.reason === 'account-limit' && error.outcome === 'none'))
+          throw error
+        refusal = error
+        this.refused(write, refusal)
+      } finally {
+        // Other errors, such as a failed condition, have got past the rate limit just as a result has. A write from
+        // before the last refusal widens nothing, or later writes would overtake those whose refusal is on its way.
+        if (this.lastRefusal === lastRefusal) this.window += places
+        this.sending -= places
+        this.startWaiting()
+      }
     }
-    let isLimited = false
-    try {
-      return await work(leftMs)
-    } catch (error) {
-      isLimited = error instanceof ParliamentError && error.reason === 'account-limit'
-      throw error
-    } finally {
-      // Other errors, such as a failed condition, have got past the rate limit just as a result has.
-      if (!isLimited) this.window += 1
-      this.sending -= 1
-      this.startWaiting()
+  }
+
+  private wait(write: AccountWrite, refusal: ParliamentError, begin: () => void): Promise<number> {
+    if (write.withdrawal !== null) throw write.withdrawal
+    this.delayed.add(write)
+    const { startedAt, deadlineAt } = write
+    const signal = write.isRelease ? new AbortController().signal : write.writer.signal
+    const tooLate = () => waitedTooLong(this.lastRefusal ?? refusal)
+    return waitInQueue(this.limited.clock, write.waiting, { signal, startedAt, deadlineAt, begin, tooLate })
+  }
+
+  /** Holds up the account's writes, and pauses before the next attempt. */
+  private refused(write: AccountWrite, refusal: ParliamentError): void {
+    const { clock } = this.limited
+    this.lastRefusal = refusal
+    for (const each of this.unhindered) this.hold(each, refusal)
+    // A limit may be raised at any time, so `retryAfterMs` is only a hint.
+    const pauseMs = Math.min(Math.max(refusal.retryAfterMs ?? 0, internals.PAUSE_MS_MIN), internals.PAUSE_MS_MAX)
+    if (!write.isQueued) clock.after(pauseMs, () => start(write))
+    else if (this.window > 0) {
+      this.window = 0
+      clock.after(pauseMs, () => {
+        this.window = 1
+        this.startWaiting()
+      })
     }
   }
 
   private startWaiting(): void {
-    while (this.waiting.size > 0 && this.sending < this.window) {
-      const [next] = this.freePlaces > 0 ? [...this.waiting].slice(-1) : this.waiting
-      this.freePlaces = Math.max(0, this.freePlaces - 1)
-      next?.()
+    const waits = ({ isQueued, waiting }: AccountWrite) => isQueued && waiting.size > 0
+    while (this.sending < this.window) {
+      const next = this.freePlaces > 0 ? [...this.line].findLast(waits) : this.line.values().find(waits)
+      this.freePlaces = next === undefined ? 0 : Math.max(0, this.freePlaces - 1)
+      if (next === undefined) return
+      start(next)
     }
-    this.freePlaces = Math.min(this.freePlaces, this.waiting.size)
+    this.freePlaces = Math.min(this.freePlaces, this.delayed.size)
   }
 
   callerGone(write: AccountWrite): void {
-    if (write.isRelease) return
-    if (write.heldBy === null) return write.abandon()
+    if (write.isRelease || write.heldBy === null) return
     if (this.line.has(write)) this.callersLeaveUntil = Math.max(this.callersLeaveUntil, write.deadlineAt)
     // Only the oldest write passes its turn on. Otherwise new writes could overtake a patient caller for ever.
-    if (write === this.oldest) this.freePlaces += 1
+    if (write === this.line.values().find(({ withdrawal }) => withdrawal === null)) this.freePlaces += 1
     write.withdraw(write.heldBy)
-  }
-
-  private get oldest(): AccountWrite | undefined {
-    for (const write of this.line) if (!write.isWithdrawn) return write
-    return undefined
   }
 
   /**
@@ -218,11 +232,11 @@ export class AccountWrites {
    * - It ignores other programs' writes, whose callers may give up sooner.
    * - It is 0 while callers are disconnecting.
    */
-  aheadMs({ writer, awaitsShare }: AccountWrite): number {
+  aheadMs({ program, awaitsShare }: AccountWrite): number {
     const now = this.limited.clock.now()
     if (now < this.callersLeaveUntil) return 0
     const ahead = [...this.line].filter(
-      (each) => !each.isWithdrawn && each.writer.program === writer.program && (awaitsShare || !each.awaitsShare),
+      (each) => each.withdrawal === null && each.program === program && (awaitsShare || !each.awaitsShare),
     )
     return Math.round(startAt(ahead, this.bearer.limits?.() ?? NO_LIMITS, now) - now)
   }
@@ -230,14 +244,18 @@ export class AccountWrites {
   private hold(write: AccountWrite, refusal: ParliamentError): void {
     this.unhindered.delete(write)
     write.heldBy = refusal
-    if (write.writer.isGone()) this.callerGone(write)
-    if (write.isWithdrawn) return
-    const { kind } = write.writer.call
+    if (write.writer.isGone) this.callerGone(write)
+    if (write.withdrawal !== null) return
+    const { kind } = write.call
     if (kind === 'write' && isTooLate(this.limited.clock.now() + this.aheadMs(write), write))
       return this.limited.refuse(write)
     if (kind !== 'read') this.line.add(write)
     this.limited.enter(write)
   }
+}
+
+function start({ waiting }: AccountWrite): void {
+  for (const endWait of waiting) endWait()
 }
 
 /** Bounds the connections and body bytes held by writes that wait for their account's rate limit. */
@@ -259,7 +277,7 @@ export class LimitedWrites {
   }
 
   enter(write: AccountWrite): void {
-    for (const loser of this.room.enter(write.account, write, write.writer.bytes)) this.refuse(loser)
+    for (const loser of this.room.enter(write.account, write, write.bytes)) this.refuse(loser)
   }
 
   refuse(write: AccountWrite): void {

@@ -1,4 +1,4 @@
-import { jsonLine } from '@paxon/law'
+import { jsonLine, LIVE_LEVEL } from '@paxon/law'
 import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.ts'
@@ -46,6 +46,11 @@ export class OpenRequest {
   writes: AccountWrites | null = null
   /** Set for a write with an `Idempotency-Key`, once its arguments are known. */
   once: KeyedRequest | null = null
+  /** The feature level that the priest's law had when the request was admitted. */
+  level = LIVE_LEVEL
+  /** Whether the caller has closed its connection. */
+  isGone = false
+  private onGone: (() => void) | null = null
   private write: AccountWrite | null = null
   private readonly context: RequestContext
   private isBodyUnread: boolean
@@ -53,7 +58,6 @@ export class OpenRequest {
   /** The response size so far. Streamed lines are counted in characters. */
   private writtenBytes = 0
   private stopping: AbortController | null = null
-  private isGone = false
   private isStream = false
   /** The start of an unfinished response line, or all lines so far if no stream has begun. */
   private held: Buffer[] = []
@@ -85,26 +89,24 @@ export class OpenRequest {
     return JSON.stringify([host, admitted?.bearer.entry, this.exchange.header('user-agent')])
   }
 
-  /**
-   * Runs a call that becomes a decree, and so counts towards an account's rate limit.
-   * @param work gets a signal that aborts if the call has lost its caller, or is throttled and cannot wait
-   */
-  asWrite<T>(call: WriteCall, work: (signal: AbortSignal | undefined) => Promise<T>): Promise<T> {
-    if (this.writes === null) return work(call.kind === 'release' ? undefined : this.caller.closing.signal)
-    const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
-    const deadlineAt = this.context.clock.now() + (call.deadlineMs ?? this.context.deadlineMs)
-    const write = new AccountWrite(
-      { call, program: this.program, bytes: this.bodyBytes, deadlineAt, isGone, stop, signal: () => this.signal },
-      this.writes,
-    )
-    write.awaitsShare = call.kind === 'write' && this.callBytes > LARGE_BYTES
-    this.write = write
-    return this.writes.run(write, () => work(write.signal))
+  /** Runs a call that becomes a decree, and so counts towards an account's rate limit. */
+  asWrite<T>(call: WriteCall, work: () => Promise<T>): Promise<T> {
+    if (this.writes === null) return work()
+    const startedAt = this.context.clock.now()
+    const deadlineAt = startedAt + (call.deadlineMs ?? this.context.deadlineMs)
+    this.write = new AccountWrite(this, call, {
+      account: this.writes.name,
+      bytes: this.bodyBytes,
+      startedAt,
+      deadlineAt,
+    })
+    this.write.awaitsShare = call.kind === 'write' && this.callBytes > LARGE_BYTES
+    return this.writes.run(this.write, work)
   }
 
   /**
    * Runs `work`, which makes a call and writes its response. A large call first waits while its client program has too
-   * many bytes in flight (see `Shares`). A write then waits for its account's rate limit.
+   * many bytes in flight (see `Shares`).
    * @param work gets `options` with the remaining deadline
    */
   queued<Options extends object | undefined, T>(
@@ -113,7 +115,7 @@ export class OpenRequest {
     work: (options: Options) => Promise<T>,
   ): Promise<T> {
     const bytes = kind === 'page' ? kind : this.callBytes
-    if (bytes !== 'page' && bytes <= LARGE_BYTES) return this.inLine(options, work)
+    if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
     const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
     const { write } = this
     // An account's writes may wait for its rate limit, so they get a separate quota from its reads.
@@ -123,19 +125,20 @@ export class OpenRequest {
       { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
       (leftMs) => {
         if (write !== null) write.awaitsShare = false
-        return this.inLine(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs }, work)
+        return work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs })
       },
     )
   }
 
   /**
-   * Runs `work` when this request's write may start, which is at once unless the account is rate-limited.
+   * Runs `work`, which asks for one decree, at once unless the account is rate-limited. If the limit refuses that
+   * decree, `work` runs again later.
    * @param work gets `options` with the remaining deadline
    */
   inLine<Options extends object | undefined, T>(options: Options, work: (options: Options) => Promise<T>): Promise<T> {
     const { write, writes } = this
     if (write === null || writes === null) return work(options)
-    return writes.queued(write, (deadlineMs) => work(deadlineMs === null ? options : { ...options, deadlineMs }))
+    return writes.paced(write, (deadlineMs) => work(deadlineMs === null ? options : { ...options, deadlineMs }))
   }
 
   /** Aborts when the caller disconnects or the priest shuts down. Created lazily, since few requests wait long. */
@@ -156,11 +159,18 @@ export class OpenRequest {
     if (this.isGone) throw callerGoneError()
   }
 
+  /** Calls back when the caller disconnects, or at once if it has. Replaces the previous callback. */
+  whenGone(callback: (() => void) | null): void {
+    this.onGone = callback
+    if (this.isGone) callback?.()
+  }
+
   callerGone(): void {
     this.isGone = true
     const why = callerGoneError()
     this.stopReading(why)
     this.stopping?.abort(why)
+    this.onGone?.()
     if (this.write !== null) this.writes?.callerGone(this.write)
   }
 

@@ -1,4 +1,4 @@
-import type { CallOptions, HandedWrites, TransactStep } from '@paxon/citizen'
+import { type CallOptions, internals, type TransactStep } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { HttpError } from './error-statuses.ts'
@@ -84,7 +84,7 @@ export function isUnmodified(condition: Precondition, version: number): boolean 
  * @throws HttpError 412
  */
 export async function writeIf<const Step extends TransactStep>(
-  citizen: HandedWrites,
+  calls: internals.LawCalls,
   once: KeyedRequest | null,
   condition: Precondition,
   key: string,
@@ -97,7 +97,7 @@ export async function writeIf<const Step extends TransactStep>(
   // retries.
   const excluded = onlyExcluded(condition)
   if (excluded !== undefined) {
-    const done = await citizen.transact({ if: is(excluded), then: [], else: [step] }, options)
+    const done = await internals.transact(calls, { if: is(excluded), then: [], else: [step] }, options)
     if (done.ok) throw failed(condition, excluded)
     return { decree: done.decree, ...done.results[0] }
   }
@@ -109,14 +109,14 @@ export async function writeIf<const Step extends TransactStep>(
   }
   // Without a guess, read the version by a decree too, so that a repeat with an Idempotency-Key finds the same one.
   const readVersion = async () =>
-    (await citizen.transact<typeof get, typeof get>({ then: get }, options).catch(ifLost)).results[0].version
+    (await internals.transact<typeof get, typeof get>(calls, { then: get }, options).catch(ifLost)).results[0].version
   let [version = await readVersion()] = likely
   // Replayed attempts do not count, or a repeat would give up at the same point every time.
   for (let attempts = 0; holds(condition, version); attempts += once?.isReplay ? 0 : 1) {
     if (attempts === ATTEMPTS_MAX)
       throw new ParliamentError('OVERLOADED', 'Others keep changing the key, and nothing was written: try again.')
     const tried = { if: is(version), then: [step] as const, else: get }
-    const done = await citizen.transact<readonly [Step], typeof get>(tried, options).catch(ifLost)
+    const done = await internals.transact<readonly [Step], typeof get>(calls, tried, options).catch(ifLost)
     if (done.ok) return { decree: done.decree, ...done.results[0] }
     version = done.results[0].version
   }

@@ -9,6 +9,8 @@ const ATTEMPT_MS = 1_000
 
 export interface Waiter {
   readonly signal: AbortSignal
+  /** When the call's time began, if it has waited before. */
+  readonly startedAt?: number
   readonly deadlineAt: number
   /** Called synchronously when the wait ends, so that the queue's owner can count it before it starts the next. */
   readonly begin: () => void
@@ -20,7 +22,7 @@ export interface Waiter {
  * @param waiting the queue, oldest first. Its owner ends a wait by calling an entry, which then removes itself.
  */
 export function waitInQueue(clock: Clock, waiting: Set<() => void>, waiter: Waiter): Promise<number> {
-  const { signal, deadlineAt, begin, tooLate } = waiter
+  const { signal, startedAt = clock.now(), deadlineAt, begin, tooLate } = waiter
   signal.throwIfAborted()
   return new Promise((resolve, reject) => {
     const end = (error?: unknown) => {
@@ -32,8 +34,8 @@ export function waitInQueue(clock: Clock, waiting: Set<() => void>, waiter: Wait
       resolve(Math.max(1, Math.ceil(deadlineAt - clock.now())))
     }
     const [next, aborted] = [() => end(), () => end(signal.reason)]
-    const leftMs = deadlineAt - clock.now()
-    const cancelTimer = clock.after(leftMs - Math.min(ATTEMPT_MS, leftMs / 2), () => end(tooLate()))
+    const lateAt = deadlineAt - Math.min(ATTEMPT_MS, (deadlineAt - startedAt) / 2)
+    const cancelTimer = clock.after(Math.max(0, lateAt - clock.now()), () => end(tooLate()))
     signal.addEventListener('abort', aborted)
     waiting.add(next)
   })

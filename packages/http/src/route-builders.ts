@@ -1,4 +1,4 @@
-import { Citizen, type HandedWrites } from '@paxon/citizen'
+import type { Citizen } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest } from '@paxon/wire'
@@ -6,7 +6,6 @@ import type * as z from 'zod'
 import { noteKey } from './counting.ts'
 import { KeyedRequest } from './idempotency.ts'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.ts'
-import type { WriteCall } from './limited-writes.ts'
 import { JSON_BYTES_MAX } from './limits.ts'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.ts'
 import type { Precondition } from './preconditions.ts'
@@ -50,12 +49,6 @@ export interface RouteCall {
   readonly body: Buffer
 }
 
-/**
- * The signal that aborts a write whose caller has gone, or that a rate limit holds up. A route passes it to each of its
- * writes.
- */
-type Withdrawable = { readonly signal?: AbortSignal | undefined }
-
 export const bodyBytesMax = ({ bodyType }: Route): number =>
   bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
 
@@ -71,7 +64,7 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
     takes,
     gives,
   }: Pick<Route, 'summary' | 'writes'> & { readonly takes: Takes; readonly gives: Gives },
-  run: (citizen: Citizen, given: z.output<Takes> & Withdrawable, request: OpenRequest) => Promise<z.output<Gives>>,
+  run: (citizen: Citizen, given: z.output<Takes>, request: OpenRequest) => Promise<z.output<Gives>>,
   kind: 'page' | 'call' | null = 'call',
 ): Route {
   const serve = async (routeCall: RouteCall) => {
@@ -94,11 +87,7 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
  */
 export function byUrl<Takes extends z.ZodObject>(
   route: Omit<Route, 'serve' | 'bodyType' | 'writes'> & { readonly takes: Takes },
-  run: (
-    call: RouteCall,
-    given: (z.output<Takes> & Withdrawable) | undefined,
-    texts: { key: string; value: string },
-  ) => Promise<void>,
+  run: (call: RouteCall, given: z.output<Takes> | undefined, texts: { key: string; value: string }) => Promise<void>,
 ): Route {
   const { id, takes, method } = route
   const writes = method !== 'GET'
@@ -124,16 +113,10 @@ function noteRequest(call: RouteCall, id: string, given = {}, texts = {}): void 
   request.once = new KeyedRequest(idempotencyKey, request.caller.admitted?.bearer.entry ?? null, what, arrivedAfter)
 }
 
-/** Returns the calls with which a route writes. */
-export const writesOf = (citizen: Citizen, { once }: OpenRequest): HandedWrites =>
-  once === null ? citizen : Citizen.once(citizen, once)
-
 /** Whether a route honours an `Idempotency-Key`. Ending a lease twice does no harm, so `end` needs no record. */
 export const takesKey = ({ id, writes }: Route): boolean => writes && id !== 'end'
 
-const KINDS: Readonly<Record<string, WriteCall['kind']>> = { lease: 'lock', unlock: 'lock', end: 'release' }
-
-/** Runs `call`, adding an abort signal to its options if it becomes a decree. */
+/** Runs `call`, which counts towards its account's rate limit if it becomes a decree. */
 function withinLimit<Options extends Record<string, unknown> | undefined>(
   { id, writes }: Pick<Route, 'id' | 'writes'>,
   request: OpenRequest,
@@ -141,10 +124,13 @@ function withinLimit<Options extends Record<string, unknown> | undefined>(
   options: Options,
   call: (options: Options) => Promise<void>,
 ): Promise<void> {
-  // Leave out `lock`: much of its time is spent waiting for other holders, so it counts each of its writes itself.
-  const counts = (writes && id !== 'lock') || options?.level === 'decree'
-  if (!counts) return call(options)
-  const kind = KINDS[id] ?? (writes ? 'write' : 'read')
-  const { deadlineMs }: { deadlineMs?: number } = options ?? {}
-  return request.asWrite({ kind, texts, deadlineMs }, (signal) => call({ ...options, signal }))
+  const { deadlineMs, level }: { deadlineMs?: number; level?: string } = options ?? {}
+  if (level === 'decree')
+    return request.asWrite({ kind: 'read', texts, deadlineMs }, () =>
+      request.inLine(options, (limits) => call({ ...limits, signal: request.signal })),
+    )
+  // `lock` and `lease` count each of their writes themselves, since they also wait and renew.
+  if (!writes || id === 'lock' || id === 'lease') return call(options)
+  const kind = id === 'end' ? 'release' : id === 'unlock' ? 'lock' : 'write'
+  return request.asWrite({ kind, texts, deadlineMs }, () => call(options))
 }

@@ -1,10 +1,13 @@
-import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
+import { type CasChange, Citizen, internals, type StepResult, type Watched } from '@paxon/citizen'
+import { endBody } from '@paxon/law'
 import { definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
 import { HttpError } from './error-statuses.ts'
+import { beginLease, release, renewLease, takeLock } from './leases-and-locks.ts'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.ts'
+import { callsFor } from './petitions.ts'
 import { etagOf, isUnmodified, writeIf } from './preconditions.ts'
-import { byUrl, KEY_PATH, post, type Route, writesOf } from './route-builders.ts'
+import { byUrl, KEY_PATH, post, type Route } from './route-builders.ts'
 import * as s from './schemas.ts'
 import { writeLocks } from './watch-and-lock-streams.ts'
 
@@ -75,16 +78,16 @@ const OF_KEYS: readonly Route[] = [
       answerType: JSON_TYPE,
     },
     async ({ citizen, request, condition }, options, { key, value }) => {
-      const { deadlineMs, signal, ...end } = options ?? {}
+      const { deadlineMs, ...end } = options ?? {}
       const put = await (condition === null
-        ? writesOf(citizen, request).put(key, value, options)
+        ? internals.put(callsFor(citizen, request), key, value, options)
         : writeIf(
-            writesOf(citizen, request),
+            callsFor(citizen, request),
             request.once,
             condition,
             key,
             { put: key, value, ...end },
-            { deadlineMs, signal },
+            { deadlineMs },
           ))
       request.json(put, etagOf(put.version))
     },
@@ -102,8 +105,8 @@ const OF_KEYS: readonly Route[] = [
     async ({ citizen, request, condition }, options, { key }) =>
       request.json(
         await (condition === null
-          ? writesOf(citizen, request).delete(key, options)
-          : writeIf(writesOf(citizen, request), request.once, condition, key, { delete: key }, options ?? {})),
+          ? internals.deleteKey(callsFor(citizen, request), key, options)
+          : writeIf(callsFor(citizen, request), request.once, condition, key, { delete: key }, options ?? {})),
       ),
   ),
   post(
@@ -124,12 +127,12 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }),
       gives: written,
     },
-    (citizen, { key, value, ...options }, request) => writesOf(citizen, request).put(key, value, options),
+    (citizen, { key, value, ...options }, request) => internals.put(callsFor(citizen, request), key, value, options),
   ),
   post(
     'delete',
     { summary: 'Deletes a key.', writes: true, takes: z.strictObject({ key, ...ofCall }), gives: deleted },
-    (citizen, { key, ...options }, request) => writesOf(citizen, request).delete(key, options),
+    (citizen, { key, ...options }, request) => internals.deleteKey(callsFor(citizen, request), key, options),
   ),
   post(
     'cas',
@@ -147,8 +150,8 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ decree, ok: z.boolean(), ...s.stored }),
     },
-    (citizen, { key, deadlineMs, signal, ...change }, request) =>
-      writesOf(citizen, request).cas(key, definedOf(change) as CasChange, { deadlineMs, signal }),
+    (citizen, { key, deadlineMs, ...change }, request) =>
+      internals.cas(callsFor(citizen, request), key, definedOf(change) as CasChange, { deadlineMs }),
   ),
   post(
     'increment',
@@ -158,7 +161,7 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, ...s.ofIncrement, ...ofCall }),
       gives: z.object({ decree, ...s.incremented }),
     },
-    (citizen, { key, ...options }, request) => writesOf(citizen, request).increment(key, options),
+    (citizen, { key, ...options }, request) => internals.increment(callsFor(citizen, request), key, options),
   ),
   post(
     'transact',
@@ -174,13 +177,11 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ ok: z.boolean(), decree, results: s.listOf(s.stepResult) }),
     },
-    (citizen, { deadlineMs, signal, ...transaction }, request) =>
-      writesOf(citizen, request).transact(
+    (citizen, { deadlineMs, ...transaction }, request) =>
+      internals.transact(
+        callsFor(citizen, request),
         transaction as typeof transaction & { then: TypedStep[]; else?: TypedStep[] },
-        {
-          deadlineMs,
-          signal,
-        },
+        { deadlineMs },
       ),
   ),
   post(
@@ -295,15 +296,7 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ token, lease, validMs: s.validMs }),
     },
-    (citizen, { name, ...options }, request) => {
-      const { signal, caller, once } = request
-      const handed = Citizen.handed(citizen, (write) =>
-        request.asWrite({ kind: 'lock', deadlineMs: options.deadlineMs }, (signal) =>
-          request.inLine({ signal }, write),
-        ),
-      )
-      return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease), once)
-    },
+    (citizen, { name, ...options }, request) => takeLock(citizen, request, name, options),
     null,
   ),
   post(
@@ -314,11 +307,7 @@ const OF_LOCKS: readonly Route[] = [
       takes: z.strictObject({ ttlMs: s.leaseTtlMs, ...ofCall }),
       gives: z.object({ lease, validMs: s.validMs }),
     },
-    async (citizen, options, { caller, once }) => {
-      const begun = await Citizen.handed(citizen).lease(options, once)
-      caller.record?.keeps(begun.lease)
-      return begun
-    },
+    (citizen, options, request) => beginLease(citizen, request, options),
   ),
   post(
     'renew',
@@ -334,7 +323,7 @@ const OF_LOCKS: readonly Route[] = [
     },
     (citizen, { lease, token, ...options }, { caller }) => {
       caller.record?.keeps(lease)
-      return Citizen.handed(citizen).renew(lease, token, options)
+      return renewLease(Citizen.partsOf(citizen).calls, lease, token, options)
     },
     null,
   ),
@@ -346,7 +335,8 @@ const OF_LOCKS: readonly Route[] = [
       takes: z.strictObject({ lease, ...ofCall }),
       gives: z.object({ decree, ended: z.boolean().describe('False if it had ended before.') }),
     },
-    (citizen, { lease, ...options }) => Citizen.handed(citizen).end(lease, options),
+    (citizen, { lease, ...options }, request) =>
+      request.inLine(options, (limits) => release(Citizen.partsOf(citizen).calls, endBody(lease), limits)),
     null,
   ),
   post(
@@ -379,7 +369,10 @@ const OF_LOCKS: readonly Route[] = [
     },
     ({ citizen, request }, given) => {
       const { prefix, deadlineMs } = given ?? {}
-      const pages = Citizen.handed(citizen).lockPages(prefix, { deadlineMs, signal: request.signal })
+      const pages = new internals.LockPages(Citizen.partsOf(citizen).calls.list, prefix, {
+        deadlineMs,
+        signal: request.signal,
+      })
       return writeLocks(request, pages, deadlineMs)
     },
   ),
@@ -397,8 +390,8 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ decree, freed: s.count.describe('From how many holders the lock was taken.') }),
     },
-    (citizen, { name, deadlineMs, signal, ...whose }, request) =>
-      writesOf(citizen, request).freeLock(name, whose, { deadlineMs, signal }),
+    (citizen, { name, deadlineMs, ...whose }, request) =>
+      internals.freeLock(callsFor(citizen, request), name, whose, { deadlineMs }),
   ),
 ]
 

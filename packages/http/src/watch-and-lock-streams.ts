@@ -1,4 +1,12 @@
-import { type Citizen, type Page, RELAYED, type WatchEvent, type Watched, type WatchOptions } from '@paxon/citizen'
+import {
+  type Citizen,
+  type internals,
+  type Page,
+  RELAYED,
+  type WatchEvent,
+  type Watched,
+  type WatchOptions,
+} from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
@@ -202,8 +210,6 @@ export class Streams {
 const stopElsewhere = ({ kind, cursor }: WatchEvent): Stop | null =>
   kind === 'change' ? null : kind === 'seen' ? { why: 'caught up', place: cursor } : { why: 'gap', place: undefined }
 
-type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
-
 /**
  * Streams one line per lock. The first page is read before the status is sent, since it may fail. While waiting for the
  * reader, no page is retained, only off-heap bytes that count towards `unreadBytesMax`. No line marks the end of the
@@ -211,13 +217,13 @@ type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
  */
 export async function writeLocks(
   request: OpenRequest,
-  pages: LockPages,
+  pages: internals.LockPages,
   deadlineMs: number | undefined,
 ): Promise<void> {
   /** The lock whose line is unfinished. One lock may fill ten pages. */
   let open: { readonly name: string; hasWaiters: boolean } | null = null
   const endOfLine = () => (open === null ? '' : open.hasWaiters ? ']}\n' : '],"waiting":[]}\n')
-  const write = (places: Awaited<ReturnType<LockPages['next']>>) => {
+  const write = (places: Awaited<ReturnType<typeof pages.next>>) => {
     if (open === null && (request.exchange.hasChunks || request.isHead)) request.beginStream(false)
     let text = ''
     for (const [name, place] of places) {

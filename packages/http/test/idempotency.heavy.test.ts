@@ -301,11 +301,11 @@ test("the leases of a rights file's entry count against its quota, which refuses
   island.closeCitizens()
 })
 
-describe('a lease or a lock', () => {
+describe.each([10, 11])('a lease or a lock at level %i', (holdLevel) => {
   const BOB = { name: 'l', ttlMs: 10_000, value: 'bob' }
 
   async function behindAda() {
-    const all = await setUp()
+    const all = await setUp({ holdLevel })
     const held = await all.done(all.citizen.acquire('l'))
     const state = async () => {
       const { holders, waiting } = await all.done(all.citizen.lockStatus('l'))
@@ -318,7 +318,7 @@ describe('a lease or a lock', () => {
     ['lease', { ttlMs: 10_000 }],
     ['lock', BOB],
   ])('a repeated request for a %s gets the same one, with time that it really has', async (route, body) => {
-    const { island, ask } = await setUp()
+    const { island, ask } = await setUp({ holdLevel })
     const first = await ask('alpha', `POST /v1/${route}`, body, 'k')
     await island.pass(9_000)
     const again = await ask('beta', `POST /v1/${route}`, body, 'k')
@@ -330,7 +330,7 @@ describe('a lease or a lock', () => {
   test.each(['ended', 'expired', 'freed'])(
     'a lock that was %s is not said to be held, nor taken again',
     async (how) => {
-      const { island, ask, done, citizen } = await setUp()
+      const { island, ask, done, citizen } = await setUp({ holdLevel })
       const { lease, token } = (await ask('alpha', 'POST /v1/lock', BOB, 'k')).json
       if (how === 'ended') await ask('alpha', 'POST /v1/end', { lease })
       else if (how === 'freed') await done(citizen.freeLock('l', { token }))
@@ -427,7 +427,7 @@ describe('a lease or a lock', () => {
   })
 
   test('an attempt that was frozen after it got the lease does not take a freed lock again', async () => {
-    const { island, send, ask, done, citizen } = await setUp()
+    const { island, send, ask, done, citizen } = await setUp({ holdLevel })
     const { follower, president } = island
     island.delayMs = (_, to) => (to === follower.name ? 50 : 0)
     const first = send(follower.name, 'POST /v1/lock', BOB, 'k')
@@ -622,30 +622,34 @@ test('a priest that stalls again before it has read its sockets still refuses ke
   expect(await ask(follower.name, 'PUT /v1/keys/a', 'v', 'one')).toMatchObject(refused(503, 'BEHIND'))
 })
 
-test('a repeat that gives up gets no 409 while an earlier attempt can still join the queue', async () => {
-  const { island, send, ask, done } = await setUp()
-  const { hub, president } = island
-  const [first, second] = NAMES.filter((name) => name !== president.name)
-  const holder = citizenOf(island, [president.name], { network: new MemoryNetwork(hub, 'holder') })
-  const held = await done(holder.acquire('nightly'))
-  for (const at of [first, second]) await ask(at, 'PUT /v1/keys/earlier', '', at)
-  island.delayMs = () => 2
-  const lock = (at: string, more = {}) => send(at, 'POST /v1/lock', { name: 'nightly', ttlMs: 60_000, ...more }, 'one')
-  // The first attempt has begun its lease, and its request for the lock is stuck on the way to the president.
-  hub.cut(president.name, second)
-  const { applied } = president.status
-  const attempt = lock(first)
-  await island.until(() => president.status.applied > applied)
-  hub.cut(first, president.name)
-  await island.pass(50)
-  attempt.hangUp()
-  const repeat = lock(second, { waitMs: 0 })
-  await island.pass(5)
-  hub.mend(president.name, second)
-  const { status } = await done(repeat.reply)
-  hub.mend(first, president.name)
-  await island.pass(500)
-  await done(held.release())
-  const { holders } = await done(holder.lockStatus('nightly'))
-  expect([status, holders.length]).toEqual([504, 1])
-})
+test.each([10, 11])(
+  'a repeat that gives up gets no 409 while an earlier attempt can still join the queue, at level %i',
+  async (holdLevel) => {
+    const { island, send, ask, done } = await setUp({ holdLevel })
+    const { hub, president } = island
+    const [first, second] = NAMES.filter((name) => name !== president.name)
+    const holder = citizenOf(island, [president.name], { network: new MemoryNetwork(hub, 'holder') })
+    const held = await done(holder.acquire('nightly'))
+    for (const at of [first, second]) await ask(at, 'PUT /v1/keys/earlier', '', at)
+    island.delayMs = () => 2
+    const lock = (at: string, more = {}) =>
+      send(at, 'POST /v1/lock', { name: 'nightly', ttlMs: 60_000, ...more }, 'one')
+    // The first attempt has begun its lease, and at level 10 its request for the lock is stuck on its way.
+    hub.cut(president.name, second)
+    const { applied } = president.status
+    const attempt = lock(first)
+    await island.until(() => president.status.applied > applied)
+    hub.cut(first, president.name)
+    await island.pass(50)
+    attempt.hangUp()
+    const repeat = lock(second, { waitMs: 0 })
+    await island.pass(5)
+    hub.mend(president.name, second)
+    const { status } = await done(repeat.reply)
+    hub.mend(first, president.name)
+    await island.pass(500)
+    await done(held.release())
+    const { holders } = await done(holder.lockStatus('nightly'))
+    expect([status, holders.length]).toEqual([504, 1])
+  },
+)

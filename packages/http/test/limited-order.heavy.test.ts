@@ -106,3 +106,27 @@ test('writes whose conditions fail get the full rate again after a refusal', asy
   expect(new Set((await repliesTo(sent)).map(({ status }) => status))).toEqual(new Set([412]))
   expect(island.clock.now() - endedAt).toBeLessThan(500)
 })
+
+test('the end of a lease overtakes the writes that wait', async () => {
+  const { post, count } = await limitedTo({ bandwidth: 1_000 })
+  const [{ json }] = await repliesTo([post('lease', {})])
+  await repliesTo([post('put', { key: 'visits/large', value: 'x'.repeat(60_500) })])
+  count()
+  await island.pass(700)
+  expect((await settled(island, post('end', { lease: json.lease }).reply, 100)).json.ended).toBe(true)
+})
+
+test('a write whose answer was lost counts once, although the limit refuses its next attempts', async () => {
+  const { count } = await limitedTo({ rate: 1 })
+  await repliesTo([count()])
+  await island.pass(2_000)
+  const { president, follower, hub } = island
+  const sent = count({ deadlineMs: 30_000 })
+  const { applied } = president.status
+  hub.cut(president.name, follower.name)
+  await island.until(() => president.status.applied > applied)
+  president.kill()
+  const others = many(5, () => count({ deadlineMs: 30_000 }))
+  const replies = await repliesTo([sent, ...others])
+  expect(replies.map(({ json }) => json.value).sort()).toEqual([2, 3, 4, 5, 6, 7])
+})

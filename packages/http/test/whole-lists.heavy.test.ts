@@ -1,4 +1,4 @@
-import { askClients, Citizen } from '@paxon/citizen'
+import { askClients, internals } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { HttpIsland } from '../../../testing/http/http-island.ts'
 
@@ -43,7 +43,7 @@ test('HEAD reads one page, and so names no length', async () => {
 })
 
 test('a list that fails at its second page is only an error', async () => {
-  const pages = Object.getPrototypeOf(Citizen.handed(island.citizen()).lockPages('', {}))
+  const pages = internals.LockPages.prototype
   const { next } = pages
   jest.spyOn(pages, 'next').mockImplementationOnce(next).mockRejectedValue(new ParliamentError('STATE_GONE', 'Gone.'))
   const { status, body } = await overOldHttp('many/')

@@ -56,6 +56,8 @@ export interface HttpHost {
   hasJustWoken?(): boolean
   /** The last decree that the priest's law has applied. */
   applied(): number
+  /** The feature level of the priest's law. */
+  level?(): number | undefined
   /** Whether the priest hears a president, and its law may be read. */
   isInTouch(): boolean
   /** Reports a request refused for its token, origin or host. */

@@ -5,9 +5,6 @@ import type { Call } from './call.ts'
 /** Lower bound on `window`, the number of writes allowed in flight. */
 const PACED_WRITES_MIN = 8
 
-/** The part of `LimitPace` that other modules and the HTTP API may use. */
-export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since'>> & Pick<LimitPace, 'onRefused'>
-
 /**
  * Slows a client's writes while its account's rate limit is refusing them. Without this, all waiting writes would be
  * retried at once, and flood the priests.
@@ -18,8 +15,6 @@ export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since'>> & Pick
 export class LimitPace {
   /** The latest refusal while writes are waiting for the limit; otherwise null. */
   refusal: ParliamentError | null = null
-  /** Called for each attempt that the limit refuses, including reads and session requests. */
-  onRefused: ((refusal: ParliamentError) => void) | null = null
   /** The unsettled writes that the limit has refused, or that were refused for overtaking one of those. */
   readonly refused = new Set<Call>()
   #latest: ParliamentError | null = null

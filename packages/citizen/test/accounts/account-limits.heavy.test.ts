@@ -1,4 +1,4 @@
-import { type AccountSettings, Citizen, type ParliamentError, Withdrawal } from '@paxon/citizen'
+import type { AccountSettings, Citizen, ParliamentError } from '@paxon/citizen'
 import { endBody, putBody } from '@paxon/law'
 import { isAccountLimit } from '@paxon/wire'
 import { settled } from '../../../../testing/citizen/citizen.ts'
@@ -86,16 +86,6 @@ describe('a release', () => {
     await done(errors)
     expect(kindsOf(await errorsOf(puts.slice(0, 1_000)))).toEqual([expect.stringMatching(/^OUTCOME_UNKNOWN unknown/)])
   })
-
-  test('for a caller over HTTP overtakes refused writes too', async () => {
-    await found()
-    const billing = (await team('billing', { bandwidth: 1_000 })).client()
-    const { lease } = await done(Citizen.handed(billing).lease({}))
-    await done(billing.put('billing/large', 'x'.repeat(60_000)))
-    billing.put('billing/a', '1').catch(() => {})
-    await island.pass(700)
-    expect(await done(Citizen.handed(billing).end(lease, {}), 100)).toMatchObject({ ended: true })
-  })
 })
 
 test("a follower relays the facts of the president's refusal, and the client makes no futile attempts", async () => {
@@ -107,51 +97,10 @@ test("a follower relays the facts of the president's refusal, and the client mak
   const facts = { code: 'OVERLOADED', reason: 'account-limit', retryAfterMs: expect.closeTo(59_500, -3) }
   const asked = raw.ask({ type: 'petition', session, seq: 1, acked: 0, left: 1_000, body: putBody('billing/a', '') })
   expect(await raw.reply(asked)).toMatchObject(facts)
-  const refusals = jest.fn()
-  Citizen.handed(billing).limit.onRefused = refusals
+  const refusals = async () => samplesOf(await island.follower.priest.metrics()).paxon_account_limited_total
+  const before = await refusals()
   expect(await errorsOf([billing.put('billing/a', '', { deadlineMs: 900 })])).toMatchObject([facts])
-  expect(refusals).toHaveBeenCalledTimes(1)
-})
-
-describe('a write that the door for HTTP withdraws', () => {
-  /** A write that the limit has refused, and that waits for its next try. */
-  async function refusedWrite() {
-    await found()
-    const billing = (await team('billing', { bandwidth: 1_000 })).client()
-    await done(billing.put('billing/large', 'x'.repeat(60_000)))
-    const [{ limit }, stop] = [Citizen.handed(billing), new AbortController()]
-    const write = billing.increment('billing/n', { signal: stop.signal })
-    await island.until(() => limit.refusal !== null)
-    return {
-      write,
-      withdraw: () => stop.abort(new Withdrawal('OVERLOADED', 'no room', 'none', { cause: limit.refusal })),
-    }
-  }
-
-  test('ends for certain if each try was refused', async () => {
-    const { write, withdraw } = await refusedWrite()
-    withdraw()
-    expect(kindsOf(await errorsOf([write]))).toEqual(['OVERLOADED none account-limit'])
-  })
-
-  test('gets the answer to a try that is under way', async () => {
-    const { write, withdraw } = await refusedWrite()
-    island.delayMs = (from, to) => (from === island.follower.name && to === 'citizen' ? 150 : 0)
-    await done(admin.accounts.set('billing', { bandwidth: null }))
-    while ((await done(admin.get('billing/n'))).value === null) await island.pass(10)
-    withdraw()
-    expect((await done(write)).value).toBe(1)
-  })
-
-  test('has an unknown outcome after a try in doubt, although later ones were refused', async () => {
-    const { write, withdraw } = await refusedWrite()
-    island.hub.cut('citizen', island.follower.name)
-    await island.pass(3_000)
-    island.hub.mend('citizen', island.follower.name)
-    await island.pass(2_000)
-    withdraw()
-    expect(kindsOf(await errorsOf([write]))).toEqual(['OUTCOME_UNKNOWN unknown undefined'])
-  })
+  expect(await refusals()).toBe(before + 1)
 })
 
 test.each([0, 100])('a burst that fits passes with few refusals, at a distance of %d ms', async (delayMs) => {

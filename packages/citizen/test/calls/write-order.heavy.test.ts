@@ -1,4 +1,4 @@
-import { type Citizen, RELAYED } from '@paxon/citizen'
+import type { Citizen } from '@paxon/citizen'
 import { EARLIER_MAX, UNACKED_ANSWERS_MAX, WRITE_ORDER_LEVEL } from '@paxon/law'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
 import { errorReply, onePriest, type Petition } from '../../../../testing/citizen/fake-priest.ts'
@@ -85,10 +85,6 @@ describe('what a write names', () => {
       ...[[2], [5, 2, 3]],
       ...[[6], []],
     ])
-  })
-
-  test('nothing at a relay, whose callers have no order', async () => {
-    expect(await (await setUp({ [RELAYED]: true })).begin(put, put)).toEqual([[], []])
   })
 
   test('in a retry, the write before one that has failed', async () => {

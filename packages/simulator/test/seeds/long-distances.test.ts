@@ -230,7 +230,6 @@ test('a ttlMs that is too short for the round trip is refused before anything is
   await expect(citizen.lease(options)).rejects.toMatchObject(refusal)
   await expect(citizen.acquire('printer', options)).rejects.toMatchObject(refusal)
   await expect(citizen.locks.request('printer', options, () => {})).rejects.toMatchObject(refusal)
-  await expect(Citizen.handed(citizen).lease(options)).rejects.toMatchObject(refusal)
 })
 
 test.each(['800', -1, 0, 2_001, Number.NaN, null])('a roundTripMs of %p is refused', async (given) => {

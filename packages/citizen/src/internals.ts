@@ -1,0 +1,16 @@
+// The functions with which the HTTP API makes its own calls, on `Citizen.partsOf`. `paxon` does not export them.
+
+export type { Answer } from './calls/call.ts'
+export { decode, type LawCalls } from './calls/law-calls.ts'
+export { vital } from './deadline.ts'
+export { DEADLINE_MS_MAX } from './defaults-and-limits.ts'
+export { leaseLostError, lockedError } from './errors.ts'
+export { deleteKey } from './keys/get-and-delete.ts'
+export { cas, increment, put } from './keys/put-cas-increment.ts'
+export { transact } from './keys/transactions.ts'
+export { LOST_AFTER, leaseWishFrom } from './locks/lease-renewer.ts'
+export { type Wish, wishFrom } from './locks/lock-option-checks.ts'
+export { freeLock, LockPages } from './locks/lock-status.ts'
+export { repeating } from './repeating.ts'
+export { PAUSE_MS_MAX, PAUSE_MS_MIN } from './retry-backoff.ts'
+export { atMost, pause, whenAborted } from './signals.ts'
