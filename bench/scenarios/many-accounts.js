@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { Cluster } from '../../testing/processes/cluster.js'
-import { cpuTimeOf, inParallel } from '../measure.js'
+import { setTeams } from '../../testing/processes/many-teams.js'
+import { cpuTimeOf, inParallel, times } from '../measure.js'
 import { figuresTable } from '../tables.js'
 
 const FEW = 64
@@ -81,14 +82,10 @@ async function start(run, folder, count) {
   await run.started({ stop: () => cluster.stop('SIGKILL') })
   await cluster.start()
   const [admin, president] = [cluster.citizen(), await cluster.president()]
-  /** @param {string} name */
-  const add = async (name) => {
-    await admin.limitPrefix(`${name}/`, QUOTA_BYTES)
-    return await admin.accounts.add(name, { write: [`${name}/`] })
-  }
-  await inParallel(count - 1, 16, (n) => add(`team-${n}`))
-  const name = `team-${count - 1}`
-  const { secret } = await add(name)
+  const names = times(count, (n) => `team-${n}`)
+  await setTeams(cluster, names, QUOTA_BYTES)
+  const name = `${names.at(-1)}`
+  const { secret } = await admin.accounts.access(name)
   const team = cluster.citizen(president, { secret })
   return { cluster, president, pids: [cluster.processOf(president).pid], admin, team, name, secret }
 }

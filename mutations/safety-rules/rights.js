@@ -1,5 +1,6 @@
 const RIGHTS_TEST = 'packages/citizen/test/accounts/rights.heavy.test.ts'
 const ACCOUNTS_TEST = 'packages/citizen/test/accounts/accounts.heavy.test.ts'
+const OPERATORS_TEST = 'packages/citizen/test/accounts/operators.heavy.test.ts'
 const TEAMS_TEST = 'packages/law/test/executor/teams.test.ts'
 const HTTP_TEST = 'packages/http/test/accounts.heavy.test.ts'
 
@@ -44,6 +45,16 @@ export const RIGHTS = [
     name: 'unrevoked-narrowing',
     edit: ['packages/law/src/executor/accounts.ts', ' || narrows(before, rights) ?', ' ?'],
     test: [ACCOUNTS_TEST, 'through a priest that does not know of it'],
+  },
+  {
+    name: 'unrevoked-power',
+    edit: ['packages/law/src/executor/accounts.ts', ' + Object.keys(powers).length > 0', ' > 0'],
+    test: [OPERATORS_TEST, 'a right that is taken away ends at once'],
+  },
+  {
+    name: 'operator-grants',
+    edit: ['packages/priest/src/rights/rules.ts', 'return limitsIn(request.change)', 'return request.change'],
+    test: [OPERATORS_TEST, 'sends no other change of an account than its limits'],
   },
   {
     name: 'late-grant',

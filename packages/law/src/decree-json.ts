@@ -1,5 +1,5 @@
 import { base64, decodeUtf8 } from './encoding.ts'
-import type { AccountRights } from './executor/accounts.ts'
+import type { AccountLimits, AccountRights } from './executor/accounts.ts'
 import {
   type BallotNumber,
   decodeEnvelope,
@@ -51,6 +51,12 @@ export type BodyJson =
        */
       readonly terms: (AccountRights & { readonly salts: number }) | null
     }
+  | ({
+      readonly op: 'limitAccount'
+      readonly after: number
+      readonly name: string
+      readonly by?: string
+    } & AccountLimits)
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'backup'; readonly date: number }
@@ -146,7 +152,10 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
         ...(envelope.revision && { revision: envelope.revision }),
       }
     case 'account': {
-      const { after, name, terms } = envelope
+      const { after, name } = envelope
+      if ('limits' in envelope)
+        return { op: 'limitAccount', after, name, ...envelope.limits, ...(envelope.owner && { by: envelope.owner }) }
+      const { terms } = envelope
       return { op: 'account', after, name, terms: terms && { ...terms, salts: terms.salts.length } }
     }
     case 'raise':
@@ -219,6 +228,11 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
     shown: { mode: 'string' },
     text: ({ mode, commands }) =>
       `the law is ${mode}${commands?.length ? ` with the commands ${JSON.stringify(commands)}` : ''}`,
+  },
+  limitAccount: {
+    shown: { name: 'string' },
+    text: ({ name, rate, bandwidth, by }) =>
+      `limit the account ${name} to ${JSON.stringify({ rate, bandwidth })}${by === undefined ? '' : `, by ${by}`}`,
   },
   account: {
     shown: { name: 'string' },

@@ -33,6 +33,7 @@ export const SIMULATED = words(`
   LeadOptions.value LastingOptions.ttlMs LastingOptions.deadlineMs LastingOptions.signal LastingOptions.onError
   ConsumeOptions.onGap ConsumeOptions.maxBatch ConsumeOptions.retryMs
   RollWish.add RollWish.remove AccountSettings.read AccountSettings.write AccountSettings.rate
+  AccountSettings.backup AccountSettings.operate
   AccountSettings.bandwidth FinishRotationOptions.force FinishRotationOptions.unusedForMs
 `)
 

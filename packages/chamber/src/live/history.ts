@@ -88,7 +88,8 @@ export class PageHistory {
     } else if (pause === 'election') this.note('president', { at, kind: 'election', text: 'An election begins.' }, '')
     const { roll, store, entry, rights } = furthestOf(priests) ?? {}
     const own = entry !== undefined &&
-      rights?.isAccount && { accounts: [{ ...rights, name: entry, isRotating: false }] }
+      rights?.isAccount &&
+      !rights.operate && { accounts: [{ ...rights, name: entry, isRotating: false }] }
     // An account sees only the quotas of prefixes that it may read. When its rights change, quotas seem to appear or
     // vanish, so accept the new list without reporting changes.
     const readable = JSON.stringify(rights?.read ?? null)

@@ -12,9 +12,9 @@ const TICK_MS_MAX = 250
 /** Returns wall-clock time, which, unlike the monotonic clock, advances while a laptop sleeps. */
 const wallNow = (): number => systemClock.wallNow?.() ?? 0
 
-/** Whether a priest is asked for its samples. Only the main secret may read them. */
+/** Whether a priest is asked for its samples. Only the main secret and the right `operate` may read them. */
 const isAsked = ({ status, silence }: LivePriest): boolean =>
-  status !== null && silence === null && status.entry === undefined
+  status !== null && silence === null && (status.entry === undefined || status.rights?.operate === true)
 
 /**
  * Fetches each priest's last hour of metrics whenever the charts advance by one time step. Samples fetched before a

@@ -14,6 +14,9 @@ export interface Settings {
   readonly accounts?: readonly (Account & { readonly changedAt?: number })[]
 }
 
+/** The page keeps no more events than this, so older changes of accounts would never be shown. */
+const ACCOUNT_CHANGES_MAX = 100
+
 const seated = (name: string) => asSentence(`${name} has become a legislator.`)
 const removed = (name: string) => asSentence(`${name} was removed from the roll.`)
 
@@ -47,7 +50,7 @@ export function changesBetween(before: Settings, now: Settings): string[] {
         fields.some((at) => JSON.stringify(old[at]) !== JSON.stringify(account[at]))
       return [
         differs('rate', 'bandwidth') && `${it} now has ${limitsText(account, 'a limit of ')}.`,
-        differs('read', 'write') && `${it} has other rights.`,
+        differs('read', 'write', 'backup', 'operate') && `${it} has other rights.`,
         differs('isRotating') && `${it} ${account.isRotating ? 'has a second secret' : 'has only its new secret'}.`,
       ]
     }),
@@ -56,13 +59,14 @@ export function changesBetween(before: Settings, now: Settings): string[] {
 
 /** Returns the changes whose decree numbers the settings record. Quota changes and account removals have none. */
 export function lastChanges({ roll, accounts = [] }: Settings): { decree: number; text: string }[] {
+  const latest = accounts.toSorted((a, b) => (b.changedAt ?? 0) - (a.changedAt ?? 0))
   // A priest votes from decree `since` on. Date its joining by the decree before, since an idle parliament may never
   // reach `since`.
   const seats = roll?.changedAt ? roll.seats.map(({ name, since }) => ({ decree: since - 1, text: seated(name) })) : []
   return [
     ...seats,
     ...(roll?.former ?? []).map(({ name, until }) => ({ decree: until, text: removed(name) })),
-    ...accounts.map(({ name, changedAt = 0, ...limits }) => ({
+    ...latest.slice(0, ACCOUNT_CHANGES_MAX).map(({ name, changedAt = 0, ...limits }) => ({
       decree: changedAt,
       text: `The account ${name} got its present settings, with ${limitsText(limits, 'a limit of ')}.`,
     })),

@@ -17,6 +17,9 @@ export function teamOf(priests: readonly LivePriest[]): Team | null {
   return entry === undefined ? null : { name: entry, rights }
 }
 
+/** Whether the page may see and limit all teams: with the main secret, or with the right `operate`. */
+export const operates = (team: Team | null): boolean => team === null || team.rights?.operate === true
+
 /** The page's user. */
 export interface Viewer {
   readonly citizen: Citizen

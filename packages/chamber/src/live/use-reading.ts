@@ -15,6 +15,7 @@ import { storeOf } from './history.ts'
 import { areAllAsked, isBlind, pauseOf } from './live-scene.ts'
 import { RefreshedAnswer } from './refreshed-answer.ts'
 import { type RefusedTeam, refusedTeams } from './refused-writes.ts'
+import { operates } from './team.ts'
 
 /** The minimum interval between fetches of clients and accounts. */
 export const CLIENTS_MS = 2_000
@@ -26,7 +27,7 @@ const QUOTAS_MS = 10_000
 const RATES_MS = 10_000
 
 export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circumstances => ({
-  isTeam: team !== null,
+  isTeam: !operates(team),
   hasSecret,
   hasMajority: pauseOf(priests) !== 'no majority',
 })
@@ -61,12 +62,13 @@ export class UseReading {
     )
   }
 
-  /** The usage of each account. A page that uses an account's secret sees only that account. */
+  /** The usage of each account. A team's page sees only its own account. */
   get teams(): TeamUse[] {
     const { team, priests } = this.follower
     const { prefixes: fullest = [], morePrefixes } = storeOf(priests) ?? {}
     const [clients, all] = [this.clients.answer?.clients, morePrefixes ? this.quotas.answer : null]
-    const own = team?.rights?.isAccount ? [{ ...team.rights, name: team.name, isRotating: false }] : null
+    const own =
+      team?.rights?.isAccount && !operates(team) ? [{ ...team.rights, name: team.name, isRotating: false }] : null
     const from = [this.accounts.answer, clients, all, JSON.stringify([own, fullest])]
     if (this.computed?.from.every((input, at) => input === from[at])) return this.computed.teams
     const quotas = [...new Map([...(all ?? []), ...fullest].map((quota) => [quota.prefix, quota])).values()]

@@ -5,6 +5,7 @@ import type { ClientList } from '@paxon/wire'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
+import { setTeams } from '../../../../testing/processes/many-teams.js'
 import { HOSTILE } from '../book.ts'
 import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.ts'
 
@@ -311,6 +312,47 @@ inWholeBrowser(
         await page.close()
         link = main
         await own.stop('SIGINT')
+      }
+    })
+
+    test("finds one of many teams with an operator's URL, slows it and frees its lock, but shows no key", async () => {
+      const admin = client()
+      const names = Array.from({ length: 70 }, (_, n) => `many${n + 10}`)
+      await setTeams(cluster, names, 2 ** 20)
+      const { url } = await admin.accounts.add('ada', { operate: true })
+      await admin.acquire('many79/job')
+      const own = cluster.spawn('console', '--url', url)
+      const main = link
+      link = String((await own.says(() => true)).console)
+      try {
+        await page.goto(link)
+        await isHealthy()
+        await shows('#hour [data-name=writes]', /\d\/s/)
+        await shows('#store', '62 more quotas')
+        await show('Clients')
+        await shows('.accounts', 'Show the busiest 64 of 71 accounts')
+        await page.getByRole('searchbox', { name: 'Find an account' }).fill('many79')
+        await shows('.accounts tbody', /^many79.*of its quota/)
+        await expectUsable()
+        await press('Slow… many79')
+        await shows('dialog', 'Writes a second')
+        await press('Set the limits')
+        await shows('.accounts tbody', /^many79.*10 writes/)
+        await show('Locks')
+        await page.getByRole('button', { name: /^Free many79\/job/ }).press('Enter')
+        await page.locator('dialog').getByRole('button', { name: /^Free/ }).press('Enter')
+        await eventually('the lock is free', async () => (await admin.lockStatus('many79/job')).holders.length === 0)
+        await show('Keys')
+        await shows('#keys', 'may read nothing')
+        const { clients } = (await cluster.json('clients')) as unknown as ClientList
+        const refusals = clients.filter(({ entry }) => entry === 'ada').map(({ total }) => total.refusals)
+        expect(new Set(refusals)).toEqual(new Set([0]))
+      } finally {
+        await page.close()
+        link = main
+        await own.stop('SIGINT')
+        await setTeams(cluster, names, null)
+        await admin.accounts.remove('ada')
       }
     })
 

@@ -1,5 +1,5 @@
 import {
-  ACCOUNTS_MAX,
+  type AccountLimits,
   type AccountPage,
   type AccountRights,
   type AccountsQuestion,
@@ -7,12 +7,17 @@ import {
   type AccountTotals,
   ALL_ACCOUNTS_BYTES_MAX,
   accountChangeText,
+  accountsMaxAt,
   decodeAccountPage,
   isOwner,
-  lostPrefixes,
+  levelOfChange,
+  lostRights,
   MANY_TEAMS_LEVEL,
   narrows,
+  OPERATORS_LEVEL,
   objectionToRights,
+  POWERS,
+  powersOf,
   prefixBytesOf,
   quotaFinder,
   SALT_BYTES,
@@ -42,9 +47,19 @@ import type { Account, AccountSettings, Accounts, FinishRotationOptions } from '
 import { doubtsAbout, usesOf } from './older-secret.ts'
 import { type Survey, survey } from './survey.ts'
 
-const OF_SETTINGS: OptionNames<AccountSettings> = { read: true, write: true, rate: true, bandwidth: true }
+const OF_SETTINGS: OptionNames<AccountSettings> = {
+  read: true,
+  write: true,
+  rate: true,
+  bandwidth: true,
+  backup: true,
+  operate: true,
+}
 const OF_FINISH: OptionNames<FinishRotationOptions> = { ...OF_EVERY_CALL, force: true, unusedForMs: true }
 const NO_RIGHTS: AccountRights = { read: [], write: [], rate: null, bandwidth: null }
+/** Reads without salts, which the right `operate` allows. */
+const HIDDEN = { hidesSalts: true } as const
+const RAISE_LEVEL = 'upgrade all priests, and run them without --hold-level'
 const CLIENTS_SHOWN_MAX = 5
 
 export function accountsOf(parts: Parts): Accounts {
@@ -67,8 +82,6 @@ export function accountsOf(parts: Parts): Accounts {
   }
 }
 
-type Limits = Pick<Account, 'rate' | 'bandwidth'>
-
 /**
  * Account calls for the web console. Unlike the public ones, they need no secret, because the console's server
  * authenticates for the page. They also do not ask the priests for their clients, because the page does that itself.
@@ -83,7 +96,7 @@ export const accountLimitsOf = (parts: Parts) => ({
    * Replaces an account's limits. `shown` is the account as the user saw it.
    * @throws ParliamentError BAD_REQUEST if the current limits differ from those in `shown`
    */
-  replace: (shown: Account, limits: Limits): Promise<{ readonly decree: number }> =>
+  replace: (shown: Account, limits: AccountLimits): Promise<{ readonly decree: number }> =>
     parts.end.admit(() => new AccountCall(parts, undefined).replaceLimits(shown, limits)),
 })
 
@@ -138,13 +151,18 @@ class AccountCall {
 
   async set(name: string, settings: Partial<AccountRights>) {
     if (Object.keys(settings).length === 0)
-      throw badRequest('Nothing would change: give read, write, rate or bandwidth.')
+      throw badRequest('Nothing would change: give read, write, rate, bandwidth, backup or operate.')
+    const { rate: _, bandwidth: __, ...rights } = settings
+    if (Object.keys(rights).length === 0) {
+      const { decree, terms } = await this.#limit(name, ({ rate, bandwidth }) => ({ rate, bandwidth, ...settings }))
+      return { ...(await this.#changed(decree, name, terms)), isNarrowed: false, lost: lostRights(terms, terms) }
+    }
     const { decree, terms, before } = await this.#change(name, async (read) =>
       valid({ ...(await this.#termsIn(read, name)), ...settings }),
     )
     const old = await this.#termsIn(before, name)
     const changed = await this.#changed(decree, name, terms)
-    return { ...changed, isNarrowed: narrows(old, terms), lost: lostPrefixes(old, terms) }
+    return { ...changed, isNarrowed: narrows(old, terms), lost: lostRights(old, terms) }
   }
 
   async rotate(name: string) {
@@ -209,7 +227,7 @@ class AccountCall {
   }
 
   async all(before: ReadAccounts | null = null): Promise<ReadAccounts> {
-    if (before !== null && (await this.#read('')).totals.changedAt === before.changedAt) return before
+    if (before !== null && (await this.#read('', HIDDEN)).totals.changedAt === before.changedAt) return before
     const { all, changedAt } = await this.#readAll()
     return {
       accounts: all.map((each) => ({ ...shown(each.name, termsOf(each)), changedAt: each.changedAt })),
@@ -218,15 +236,13 @@ class AccountCall {
   }
 
   async one(name: string) {
-    return shown(name, await this.#termsIn(await this.#read(name), name))
+    return shown(name, await this.#termsIn(await this.#read(name, HIDDEN), name))
   }
 
-  async replaceLimits(seen: Account, { rate, bandwidth }: Limits) {
-    const { decree } = await this.#change(seen.name, async (read) => {
-      const terms = await this.#termsIn(read, seen.name)
-      if (terms.rate !== seen.rate || terms.bandwidth !== seen.bandwidth)
-        throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
-      return valid({ ...terms, rate, bandwidth })
+  async replaceLimits(seen: Account, { rate, bandwidth }: AccountLimits) {
+    const { decree } = await this.#limit(seen.name, (now) => {
+      if (now.rate === seen.rate && now.bandwidth === seen.bandwidth) return { rate, bandwidth }
+      throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
     })
     return { decree }
   }
@@ -242,33 +258,47 @@ class AccountCall {
    * It does not start again if an answer was lost. Our change may then have passed, and repeating it could undo a later
    * one.
    */
-  async #change<T extends AccountTerms | null>(name: string, choose: (read: Read) => T | Promise<T>) {
+  async #change<T extends AccountTerms | null>(
+    name: string,
+    choose: (read: Read) => T | Promise<T>,
+    hidden?: typeof HIDDEN,
+  ) {
     for (;;) {
-      const before = await this.#read(name)
+      const before = await this.#read(name, hidden)
       const terms = await choose(before)
       refuseUnlessRoom(before, terms)
-      const change = accountChangeText({ kind: 'account', after: before.decree, name, terms })
+      const change = changeTextOf(name, before, terms, hidden !== undefined)
       const { decree, body, isRepeated } = await this.#ask({ change })
       if (body.length > 0) return { decree, terms, before }
       if (!isRepeated) continue
-      const now = await this.#read(name).catch(mayHavePassed)
+      const now = await this.#read(name, hidden).catch(mayHavePassed)
       const { stored } = now
       if (sameTerms(stored === undefined ? null : termsOf(stored), terms)) return { decree: now.decree, terms, before }
       mayHavePassed(badRequest('Somebody else has changed the accounts meanwhile.'))
     }
   }
 
-  async #read(name: string): Promise<Read> {
-    const { decree, accounts, totals } = await this.#page({ name })
+  /** Changes only an account's limits. From feature level 11 on that needs no salts, and so no main secret. */
+  async #limit(name: string, choose: (now: AccountLimits) => AccountLimits) {
+    const { totals } = await this.#read('', HIDDEN)
+    const limited = async (read: Read) => {
+      const terms = await this.#termsIn(read, name)
+      return valid({ ...terms, ...choose(terms) })
+    }
+    return await this.#change(name, limited, totals.level < OPERATORS_LEVEL ? undefined : HIDDEN)
+  }
+
+  async #read(name: string, hidden?: typeof HIDDEN): Promise<Read> {
+    const { decree, accounts, totals } = await this.#page({ name, ...hidden })
     return { decree, stored: accounts.find((account) => account.name === name), totals }
   }
 
-  /** Reads all pages. `decree` and `changedAt` are those of the first page, and later pages may be newer. */
+  /** Reads all pages, without salts. `decree` and `changedAt` are those of the first page, and later pages may be newer. */
   async #readAll() {
-    const first = await this.#page({ from: '' })
+    const first = await this.#page({ from: '', ...HIDDEN })
     const pages = [first.accounts]
     for (let from = first.next; from !== null;) {
-      const { accounts, next } = await this.#page({ from })
+      const { accounts, next } = await this.#page({ from, ...HIDDEN })
       pages.push(accounts)
       from = next
     }
@@ -349,9 +379,10 @@ function checked(name: unknown): string {
 /** Validates the settings and copies their lists, which the caller might mutate during the call. */
 function given(settings: AccountSettings): Partial<AccountRights> {
   checkFields('the settings of an account', settings, OF_SETTINGS)
-  const { read, write, rate, bandwidth } = settings
-  valid({ ...NO_RIGHTS, ...definedOf({ read, write, rate, bandwidth }) })
-  return definedOf({ read: read && [...new Set(read)], write: write && [...new Set(write)], rate, bandwidth })
+  const { read, write, rate, bandwidth, backup, operate } = settings
+  const others = definedOf({ rate, bandwidth, backup, operate })
+  valid({ ...NO_RIGHTS, ...definedOf({ read, write }), ...others })
+  return { ...definedOf({ read: read && [...new Set(read)], write: write && [...new Set(write)] }), ...others }
 }
 
 function valid<T extends AccountRights>(rights: T): T {
@@ -361,11 +392,12 @@ function valid<T extends AccountRights>(rights: T): T {
 }
 
 /** @throws ParliamentError BAD_REQUEST if the law would refuse `terms` for the number or the size of all accounts */
-function refuseUnlessRoom({ stored, totals: { count, most, bytes } }: Read, terms: AccountTerms | null): void {
+function refuseUnlessRoom({ stored, totals: { count, level, bytes } }: Read, terms: AccountTerms | null): void {
+  const most = accountsMaxAt(level)
   if (stored === undefined && count >= most)
     throw badRequest(
-      most < ACCOUNTS_MAX
-        ? `A parliament can have at most ${most} accounts below feature level ${MANY_TEAMS_LEVEL}: upgrade all priests, and run them without --hold-level.`
+      level < MANY_TEAMS_LEVEL
+        ? `A parliament can have at most ${most} accounts below feature level ${MANY_TEAMS_LEVEL}: ${RAISE_LEVEL}.`
         : `A parliament can have at most ${most} accounts: remove one, or let services share one.`,
     )
   if (bytes - prefixBytesOf(stored) + prefixBytesOf(terms) > ALL_ACCOUNTS_BYTES_MAX)
@@ -374,26 +406,39 @@ function refuseUnlessRoom({ stored, totals: { count, most, bytes } }: Read, term
     )
 }
 
-const termsOf = ({ read, write, rate, bandwidth, secrets }: Stored): AccountTerms => ({
-  read,
-  write,
-  rate,
-  bandwidth,
-  salts: secrets.map(({ salt }) => salt),
+/**
+ * Encodes the change from `before` to `terms`.
+ * @throws ParliamentError BAD_REQUEST if it needs a higher feature level
+ */
+function changeTextOf(name: string, before: Read, terms: AccountTerms | null, isOfLimits: boolean): string {
+  const head = { kind: 'account', after: before.decree, name } as const
+  if (isOfLimits && terms !== null) return accountChangeText({ ...head, limits: terms })
+  // Name a power only if the account has or had it, so that other changes work below feature level 11.
+  const powers = POWERS.map((power) => [power, terms?.[power] || (before.stored?.[power] && false)] as const)
+  const change = { ...head, terms: terms && { ...terms, ...Object.fromEntries(powers) } }
+  if (levelOfChange(change) <= before.totals.level) return accountChangeText(change)
+  throw badRequest(`The rights backup and operate need feature level ${OPERATORS_LEVEL}: ${RAISE_LEVEL}.`)
+}
+
+const rightsOf = (rights: AccountRights): AccountRights => {
+  const { read, write, rate, bandwidth } = rights
+  return { read, write, rate, bandwidth, ...powersOf(rights) }
+}
+
+const termsOf = (stored: Stored): AccountTerms => ({
+  ...rightsOf(stored),
+  salts: stored.secrets.map(({ salt }) => salt),
 })
 
 function sameTerms(one: AccountTerms | null, other: AccountTerms | null): boolean {
-  const text = (terms: AccountTerms | null) => accountChangeText({ kind: 'account', after: 0, name: '', terms })
+  const text = (terms: AccountTerms | null) => JSON.stringify(terms && [rightsOf(terms), terms.salts])
   return text(one) === text(other)
 }
 
-const shown = (name: string, { read, write, rate, bandwidth, salts }: AccountTerms): Account => ({
+const shown = (name: string, terms: AccountTerms): Account => ({
   name,
-  read,
-  write,
-  rate,
-  bandwidth,
-  isRotating: salts.length > 1,
+  ...rightsOf(terms),
+  isRotating: terms.salts.length > 1,
 })
 
 const clientsByAccount = ({ clients }: Survey) => Map.groupBy(clients, ({ entry, isAccount }) => isAccount && entry)

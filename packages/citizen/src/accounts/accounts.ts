@@ -10,6 +10,13 @@ export interface AccountSettings {
   readonly rate?: number | null | undefined
   /** Maximum bytes written per second, across all of its clients; null for no limit. */
   readonly bandwidth?: number | null | undefined
+  /** Whether the account may make backups, and so read all data. */
+  readonly backup?: boolean | undefined
+  /**
+   * Whether the account may see all teams' clients, locks and limits, free any lock, choose the president, and set
+   * quotas and rate limits.
+   */
+  readonly operate?: boolean | undefined
 }
 
 /** An account, without its secrets. */
@@ -24,6 +31,10 @@ export interface Account {
   readonly rate: number | null
   /** Maximum bytes written per second; null for no limit. */
   readonly bandwidth: number | null
+  /** True if the account may make backups; otherwise absent. */
+  readonly backup?: boolean | undefined
+  /** True if the account has the right `operate`; otherwise absent. */
+  readonly operate?: boolean | undefined
   /** Whether a secret rotation is in progress, so that the older secret still works. */
   readonly isRotating: boolean
 }
@@ -133,7 +144,7 @@ export interface FinishRotationOptions extends CallOptions {
  * priest that lags may still serve it data from before the revocation.
  *
  * Calls reject like `put`, and also with:
- * - `FORBIDDEN` without the main secret.
+ * - `FORBIDDEN` without the main secret. The right `operate` allows `list`, and a `set` of only `rate` and `bandwidth`.
  * - `USAGE` without any secret, or on a priest embedded in the same program.
  * - `BAD_REQUEST` for an unknown name, or for out-of-range settings.
  */
@@ -144,14 +155,19 @@ export interface Accounts {
    */
   add(name: string, settings: AccountSettings, options?: CallOptions): Promise<AccountChanged & AccountAccess>
   /**
-   * Replaces the given settings. That revokes the prefixes that the account no longer has.
-   * @returns `isNarrowed` is true if any prefix was revoked, and `lost` lists those prefixes
+   * Replaces the given settings. That revokes the rights that the account no longer has.
+   * @returns `isNarrowed` is true if any right was revoked, and `lost` lists those rights
    */
   set(
     name: string,
     settings: AccountSettings,
     options?: CallOptions,
-  ): Promise<AccountChanged & { readonly isNarrowed: boolean; readonly lost?: Pick<Account, 'read' | 'write'> }>
+  ): Promise<
+    AccountChanged & {
+      readonly isNarrowed: boolean
+      readonly lost?: Pick<Account, 'read' | 'write' | 'backup' | 'operate'>
+    }
+  >
   /**
    * Starts a rotation by giving the account a second secret. Until `finishRotation`, repeated calls return that same
    * secret.

@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from '../encoding.ts'
+import { MANY_TEAMS_LEVEL } from '../feature-level.ts'
 import { fieldsOf, isWhole } from '../operations/fields.ts'
-import { type Account, type Accounts, accountFrom, accountRow, accountsMaxAt, FEW_ACCOUNTS_MAX } from './accounts.ts'
+import { type Account, type Accounts, accountFrom, accountRow, FEW_ACCOUNTS_MAX, HIDDEN_SALT } from './accounts.ts'
 
 // The answer to a read of accounts. It has the form of `Accounts.toJSON` with only some rows, and then the totals.
 
@@ -8,13 +9,15 @@ import { type Account, type Accounts, accountFrom, accountRow, accountsMaxAt, FE
 export interface AccountsQuestion {
   readonly name?: string | undefined
   readonly from?: string | undefined
+  /** Asks for the accounts without their salts, which only the main secret may read. */
+  readonly hidesSalts?: true | undefined
 }
 
 /** Facts about all accounts, whichever of them a page has. */
 export interface AccountTotals {
   readonly count: number
-  /** How many accounts the parliament's feature level allows. */
-  readonly most: number
+  /** The parliament's feature level. */
+  readonly level: number
   /** The size of all prefixes. */
   readonly bytes: number
   /** The number of the last decree that added, changed or removed an account. */
@@ -34,7 +37,7 @@ const PAGE_CHARS = 256 * 1024
 
 export function encodeAccountPage(
   accounts: Accounts,
-  { name, from = '' }: AccountsQuestion,
+  { name, from = '', hidesSalts }: AccountsQuestion,
   level: number,
 ): Uint8Array {
   const { all, lastVersion, removedAt, bytes } = accounts
@@ -43,11 +46,11 @@ export function encodeAccountPage(
   let chars = 0
   for (const account of wanted) {
     if (rows.length >= FEW_ACCOUNTS_MAX && chars >= PAGE_CHARS) break
-    const row = JSON.stringify(accountRow(account))
+    const row = JSON.stringify(accountRow(hidesSalts ? withoutSalts(account) : account))
     rows.push(row)
     chars += row.length
   }
-  const totals = { count: all.length, most: accountsMaxAt(level), bytes, changedAt: lastChangeOf(all, removedAt) }
+  const totals = { count: all.length, level, bytes, changedAt: lastChangeOf(all, removedAt) }
   const rest = JSON.stringify([lastVersion, removedAt, totals, wanted[rows.length]?.name ?? null])
   return encodeUtf8(`[[${rows.join()}],${rest.slice(1)}`)
 }
@@ -57,15 +60,20 @@ export function decodeAccountPage(body: Uint8Array): AccountPage {
   const json: unknown = JSON.parse(decodeUtf8(body) ?? '')
   const [rows, , removedAt, given, next]: unknown[] = Array.isArray(json) ? json : []
   if (!Array.isArray(rows) || !isWhole(removedAt)) throw new RangeError('the page of accounts is malformed')
-  const accounts = rows.map(accountFrom)
-  const { count, most, bytes, changedAt } = fieldsOf<AccountTotals>(given) ?? {}
+  const accounts = rows.map((row) => accountFrom(row, true))
+  const { count, level, bytes, changedAt } = fieldsOf<AccountTotals>(given) ?? {}
   const totals =
-    isWhole(count) && isWhole(most) && isWhole(bytes) && isWhole(changedAt)
-      ? { count, most, bytes, changedAt }
+    isWhole(count) && isWhole(level) && isWhole(bytes) && isWhole(changedAt)
+      ? { count, level, bytes, changedAt }
       : // A priest that sends no totals is below feature level 11, where the size of all accounts cannot reach its limit.
-        { count: accounts.length, most: FEW_ACCOUNTS_MAX, bytes: 0, changedAt: lastChangeOf(accounts, removedAt) }
+        { count: accounts.length, level: MANY_TEAMS_LEVEL - 1, bytes: 0, changedAt: lastChangeOf(accounts, removedAt) }
   return { accounts, totals, next: typeof next === 'string' ? next : null }
 }
+
+const withoutSalts = (account: Account): Account => ({
+  ...account,
+  secrets: account.secrets.map(({ version }) => ({ salt: HIDDEN_SALT, version })),
+})
 
 const lastChangeOf = (all: readonly Account[], removedAt: number): number =>
   all.reduce((last, { changedAt }) => Math.max(last, changedAt), removedAt)

@@ -1,9 +1,9 @@
 import { encodeUtf8 } from '../encoding.ts'
-import { MANY_TEAMS_LEVEL } from '../feature-level.ts'
+import { ACCOUNTS_LEVEL, MANY_TEAMS_LEVEL, OPERATORS_LEVEL } from '../feature-level.ts'
 import { KEY_BYTES_MAX } from '../limits.ts'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.ts'
 import { firstAtLeast } from '../sorted.ts'
-import { isOwner } from './owner.ts'
+import { isOwner, type Owned } from './owner.ts'
 
 // The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 
@@ -22,9 +22,15 @@ export const PREFIXES_MAX = 256
 export const ACCOUNT_BYTES_MAX = 16 * 1024
 /** The size of a salt: the random bytes from which an account's secret is derived. */
 export const SALT_BYTES = 32
+/** Stands for each salt in an answer without salts. No decree may carry it. */
+export const HIDDEN_SALT = ''
 
-/** What an account may do. */
-export interface AccountRights {
+/** The rights of an account that concern the whole parliament, from feature level 11 on. */
+export const POWERS = ['backup', 'operate'] as const
+export type Power = (typeof POWERS)[number]
+
+/** What an account may do. It has only the powers that are true. */
+export interface AccountRights extends Readonly<Partial<Record<Power, boolean>>> {
   /** The prefixes that the account may read, besides those that it may write. The empty prefix matches everything. */
   readonly read: readonly string[]
   /** The prefixes of the keys and locks that the account may write. */
@@ -37,7 +43,7 @@ export interface AccountRights {
 
 /**
  * An account's settings as a decree carries them. Each salt yields one secret. While the secret is being rotated there
- * are two salts, the older one first.
+ * are two salts, the older one first. A power that is absent stays as it is, since older clients do not know powers.
  */
 export interface AccountTerms extends AccountRights {
   readonly salts: readonly string[]
@@ -65,6 +71,26 @@ export interface AccountEnvelope {
   /** Null removes the account. */
   readonly terms: AccountTerms | null
 }
+
+export type AccountLimits = Pick<AccountRights, 'rate' | 'bandwidth'>
+
+/**
+ * A decree that sets an account's limits. It can change nothing else, so an account with the power `operate` may send
+ * it, and is then named as its owner.
+ */
+export interface LimitsEnvelope extends Omit<AccountEnvelope, 'terms'>, Owned {
+  readonly limits: AccountLimits
+}
+
+/** The feature level that a change needs. */
+export function levelOfChange(change: AccountEnvelope | LimitsEnvelope): number {
+  const isNew = 'limits' in change || POWERS.some((power) => change.terms?.[power] !== undefined)
+  return isNew ? OPERATORS_LEVEL : ACCOUNTS_LEVEL
+}
+
+/** Returns the powers that `rights` have, without those that are false. */
+export const powersOf = (rights: Pick<AccountRights, Power> | undefined): Partial<Record<Power, true>> =>
+  Object.fromEntries(POWERS.flatMap((power) => (rights?.[power] ? [[power, true]] : [])))
 
 /** An account that differs between two sets. It has no `before` if it was added, and no `now` if it was removed. */
 export interface AccountChange {
@@ -158,14 +184,21 @@ export class Accounts {
    * Returns the accounts after applying decree `number` at feature level `level`. Returns null if the change is based
    * on an outdated read, removes an unknown account, or would exceed the number or the total size of accounts.
    */
-  changedBy(number: number, { after, name, terms }: AccountEnvelope, level: number): Accounts | null {
+  changedBy(number: number, change: AccountEnvelope | LimitsEnvelope, level: number): Accounts | null {
+    const { after, name } = change
     const before = this.named(name)
     if (after < (before?.changedAt ?? this.removedAt)) return null
     const at = this.placeOf(name)
+    if ('limits' in change) {
+      const limited = before && this.all.with(at, { ...before, ...change.limits, changedAt: number })
+      return limited ? new Accounts(limited, this.lastVersion, this.removedAt, this.bytes) : null
+    }
+    const { terms } = change
     const bytes = this.bytes - prefixBytesOf(before) + prefixBytesOf(terms)
     if (terms === null) return before ? new Accounts(this.all.toSpliced(at, 1), this.lastVersion, number, bytes) : null
     if ((before === undefined && this.all.length >= accountsMaxAt(level)) || bytes > ALL_ACCOUNTS_BYTES_MAX) return null
-    const { salts, ...rights } = terms
+    const { read, write, rate, bandwidth, salts } = terms
+    const rights = { read, write, rate, bandwidth, ...powersOf({ ...powersOf(before), ...terms }) }
     const kept = before === undefined || narrows(before, rights) ? [] : before.secrets
     let { lastVersion } = this
     const secrets = salts.map((salt) => kept.find((old) => old.salt === salt) ?? { salt, version: ++lastVersion })
@@ -194,7 +227,11 @@ export class Accounts {
   static fromJson(json: unknown): Accounts {
     const [rows, lastVersion, removedAt] = itemsOf(json)
     if (!Array.isArray(rows) || !isWhole(lastVersion) || !isWhole(removedAt)) throw malformed()
-    return new Accounts(rows.map(accountFrom), lastVersion, removedAt)
+    return new Accounts(
+      rows.map((row) => accountFrom(row)),
+      lastVersion,
+      removedAt,
+    )
   }
 }
 
@@ -204,19 +241,20 @@ export const accountsMaxAt = (level: number): number => (level < MANY_TEAMS_LEVE
 export const prefixBytesOf = (rights: Pick<AccountRights, 'read' | 'write'> | null | undefined): number =>
   rights ? encodeUtf8(JSON.stringify([rights.read, rights.write])).length : 0
 
-/** Returns the prefixes of `before` that `after` does not fully cover, for reading and for writing. */
-export function lostPrefixes(before: AccountRights, after: AccountRights): Pick<AccountRights, 'read' | 'write'> {
+/** Returns the prefixes of `before` that `after` does not fully cover, and the powers that `after` lacks. */
+export function lostRights(before: AccountRights, after: AccountRights): Omit<AccountRights, keyof AccountLimits> {
   const outside = (prefixes: readonly string[]) => (old: string) => !prefixes.some((prefix) => old.startsWith(prefix))
   return {
     read: before.read.filter(outside([...after.read, ...after.write])),
     write: before.write.filter(outside(after.write)),
+    ...powersOf(Object.fromEntries(POWERS.map((power) => [power, before[power] && !after[power]]))),
   }
 }
 
-/** Whether `after` takes away read or write access to some key that `before` allowed. */
+/** Whether `after` takes away a power, or access to some key that `before` allowed. */
 export function narrows(before: AccountRights, after: AccountRights): boolean {
-  const { read, write } = lostPrefixes(before, after)
-  return read.length + write.length > 0
+  const { read, write, ...powers } = lostRights(before, after)
+  return read.length + write.length + Object.keys(powers).length > 0
 }
 
 /** Whether an account may write some key with this prefix. */
@@ -231,7 +269,10 @@ export const isRightsPrefix = (prefix: unknown): prefix is string =>
   typeof prefix === 'string' && fits(prefix, KEY_BYTES_MAX) && !/\p{Cs}/u.test(prefix)
 
 /** Returns why these rights are invalid for an account, or null if they are valid. */
-export function objectionToRights({ read, write, rate, bandwidth }: Fields<AccountRights>): Reason | null {
+export function objectionToRights(rights: Fields<AccountRights>): Reason | null {
+  const { read, write, rate, bandwidth } = rights
+  for (const power of POWERS)
+    if (rights[power] !== undefined && typeof rights[power] !== 'boolean') return `${power} must be true or false`
   for (const [field, list] of Object.entries({ read, write }))
     if (!Array.isArray(list) || list.length > PREFIXES_MAX || !Array.from(list).every(isRightsPrefix))
       return `${field} must be a list of up to ${PREFIXES_MAX} prefixes, each a text of up to ${KEY_BYTES_MAX} bytes`
@@ -243,34 +284,52 @@ export function objectionToRights({ read, write, rate, bandwidth }: Fields<Accou
 }
 
 /** Encodes the part of an account envelope after its version and kind bytes. A citizen sends the same string. */
-export const accountChangeText = ({ after, name, terms }: AccountEnvelope): string =>
-  JSON.stringify([after, name, terms && termsJson(terms)])
+export function accountChangeText(change: AccountEnvelope | LimitsEnvelope): string {
+  const { after, name } = change
+  if (!('limits' in change)) return JSON.stringify([after, name, change.terms && termsJson(change.terms)])
+  const { limits, owner, stamp } = change
+  return JSON.stringify([after, name, [limits.rate, limits.bandwidth], ...(owner === undefined ? [] : [owner, stamp])])
+}
 
 /**
  * Parses an account change. Returns null unless `text` is exactly what {@link accountChangeText} gives for a valid one.
  */
-export function readAccountChange(text: string): AccountEnvelope | null {
+export function readAccountChange(text: string): AccountEnvelope | LimitsEnvelope | null {
   if (text.length > 2 * ACCOUNT_BYTES_MAX) return null
   try {
-    const [after, name, terms] = itemsOf(JSON.parse(text))
+    const [after, name, terms, owner, stamp] = itemsOf(JSON.parse(text))
     if (!isWhole(after) || !isOwner(name)) return null
-    const envelope: AccountEnvelope = { kind: 'account', after, name, terms: terms === null ? null : termsFrom(terms) }
+    const head = { kind: 'account', after, name } as const
+    const envelope = Array.isArray(terms)
+      ? { ...head, limits: limitsFrom(terms), ...(isOwner(owner) && isVersion(stamp) && { owner, stamp }) }
+      : { ...head, terms: terms === null ? null : termsFrom(terms) }
     return accountChangeText(envelope) === text ? envelope : null
   } catch {
     return null
   }
 }
 
-const termsJson = ({ read, write, rate, bandwidth, salts }: AccountTerms) => ({ read, write, rate, bandwidth, salts })
+function termsJson(terms: AccountTerms): AccountTerms {
+  const { read, write, rate, bandwidth, salts } = terms
+  const powers = POWERS.flatMap((power) => (terms[power] === undefined ? [] : [[power, terms[power]] as const]))
+  return { read, write, rate, bandwidth, salts, ...Object.fromEntries(powers) }
+}
+
+/** @throws RangeError */
+function limitsFrom([rate, bandwidth]: readonly unknown[]): AccountLimits {
+  if (objectionToRights({ read: [], write: [], rate, bandwidth }) !== null) throw malformed()
+  return { rate, bandwidth } as AccountLimits
+}
 
 const SALT = new RegExp(`^[0-9a-f]{${2 * SALT_BYTES}}$`)
 
 /** @throws RangeError */
-function termsFrom(json: unknown): AccountTerms {
+function termsFrom(json: unknown, mayLackSalts = false): AccountTerms {
   const fields = fieldsOf<AccountTerms>(json) ?? {}
   const salts = itemsOf(fields.salts)
-  const areSalts = salts.every((salt) => typeof salt === 'string' && SALT.test(salt))
-  if (objectionToRights(fields) !== null || !areSalts || salts.length > 2 || salts[0] === salts[1]) throw malformed()
+  const areSalts = salts.every((salt) => typeof salt === 'string' && SALT.test(salt)) && salts[0] !== salts[1]
+  const areHidden = mayLackSalts && salts.every((salt) => salt === HIDDEN_SALT)
+  if (objectionToRights(fields) !== null || !(areSalts || areHidden) || salts.length > 2) throw malformed()
   return termsJson(fields as AccountTerms)
 }
 
@@ -284,10 +343,10 @@ export const accountRow = ({ name, changedAt, addedAt, secrets, ...rights }: Acc
 ]
 
 /** Parses what {@link accountRow} returns. @throws RangeError */
-export function accountFrom(row: unknown): Account {
+export function accountFrom(row: unknown, mayLackSalts = false): Account {
   const [name, changedAt, versions, terms, addedAt = 0] = itemsOf(row)
   if (!isOwner(name) || !isVersion(changedAt) || !isWhole(addedAt)) throw malformed()
-  const { salts, ...rights } = termsFrom(terms)
+  const { salts, ...rights } = termsFrom(terms, mayLackSalts)
   const secrets = salts.map((salt, at) => {
     const version = itemsOf(versions)[at]
     if (!isVersion(version)) throw malformed()

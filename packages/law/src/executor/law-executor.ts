@@ -22,7 +22,7 @@ import {
 } from '../feature-level.ts'
 import { KeyValueLaw } from '../key-value/key-value-law.ts'
 import type { Law, Restoring } from '../law.ts'
-import type { AccountEnvelope, Accounts } from './accounts.ts'
+import { type AccountEnvelope, type Accounts, type LimitsEnvelope, levelOfChange } from './accounts.ts'
 import { envelopeAt } from './date.ts'
 import { Digest } from './digest.ts'
 import {
@@ -557,6 +557,7 @@ export class LawExecutor {
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     if (this.featureLevel < TTL_BALLOT_LEVEL && envelope.kind === 'decree' && envelope.ballot) return UNREADABLE
     if (this.featureLevel < WRITE_ORDER_LEVEL && 'earlier' in envelope) return UNREADABLE
+    if (envelope.kind === 'account' && this.featureLevel < levelOfChange(envelope)) return UNREADABLE
     if ('stamp' in envelope) {
       if (this.featureLevel < ACCOUNTS_LEVEL) return UNREADABLE
       if (!this.accounts.admits(envelope.stamp)) return { kind: 'stale' }
@@ -575,7 +576,7 @@ export class LawExecutor {
         if (this.featureLevel < (envelope.revision ? REVISIONS_LEVEL : TERMS_LEVEL)) return UNREADABLE
         return this.amend(number, envelope)
       case 'account':
-        return this.featureLevel < ACCOUNTS_LEVEL ? UNREADABLE : this.changeAccount(number, envelope)
+        return this.changeAccount(number, envelope)
       case 'readmit':
         return this.readmit(number, envelope)
       case 'raise':
@@ -602,11 +603,12 @@ export class LawExecutor {
     }
   }
 
-  private changeAccount(number: number, envelope: AccountEnvelope): DecreeOutcome {
+  private changeAccount(number: number, envelope: AccountEnvelope | LimitsEnvelope): DecreeOutcome {
     const accounts = this.accounts.changedBy(number, envelope, this.featureLevel)
     if (accounts === null) return OUT_OF_TURN
     this.rollHistory.accounts = accounts
-    if (envelope.terms === null && this.featureLevel >= DISOWNING_LEVEL) this.disown(number, envelope.name)
+    const isRemoved = accounts.named(envelope.name) === undefined
+    if (isRemoved && this.featureLevel >= DISOWNING_LEVEL) this.disown(number, envelope.name)
     return { kind: 'account' }
   }
 

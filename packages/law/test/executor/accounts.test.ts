@@ -174,3 +174,49 @@ test.each<object>([
   expect(readAccountChange(JSON.stringify([0, 'billing', TERMS]))).not.toBeNull()
   expect(readAccountChange(JSON.stringify([0, 'billing', { ...TERMS, ...wrong }]))).toBeNull()
 })
+
+test('a power stays through a change that does not name it, and its removal revokes the version', () => {
+  const { executor, change, versions } = parliament(11)
+  const after = (terms: Partial<AccountTerms>) => {
+    change(terms)
+    executor.restore(executor.snapshot())
+    const { backup, operate } = executor.accounts.named('billing') ?? {}
+    return [backup, operate, versions()]
+  }
+  expect(after({ backup: true })).toEqual([true, undefined, [1]])
+  expect(after({ operate: true })).toEqual([true, true, [1]])
+  expect(after({ rate: 5 })).toEqual([true, true, [1]])
+  expect(after({ backup: false })).toEqual([undefined, true, [2]])
+  expect(after({ operate: false })).toEqual([undefined, undefined, [3]])
+})
+
+describe('a decree of limits', () => {
+  const limits = { kind: 'account', name: 'billing', limits: { rate: 5, bandwidth: null } } as const
+
+  test('changes only the limits, and names its sender', () => {
+    const { executor, pass, change } = parliament(11)
+    change({ operate: true })
+    const before = executor.accounts.named('billing')
+    const envelope = { ...limits, after: 1, owner: 'billing', stamp: 1 }
+    expect([pass(envelope).kind, pass(envelope).kind]).toEqual(['account', 'out of turn'])
+    expect(pass({ ...envelope, name: 'nobody' }).kind).toBe('out of turn')
+    expect(executor.accounts.all).toEqual([{ ...before, rate: 5, changedAt: 2 }])
+    expect(decreeText(encodeEnvelope(envelope), 'key-value')).toMatch(/billing.*5.*by billing/)
+  })
+
+  test('has no effect once its sender has lost the right', () => {
+    const { executor, pass, change } = parliament(11)
+    change({ operate: true }, { name: 'ada' })
+    change({})
+    change({ operate: false }, { name: 'ada' })
+    expect(pass({ ...limits, after: 3, owner: 'ada', stamp: 1 }).kind).toBe('stale')
+    expect(executor.accounts.named('billing')?.rate).toBeNull()
+  })
+
+  test('is unreadable below level 11, and so is a power', () => {
+    const { pass, change } = parliament(10)
+    change({})
+    const kinds = [pass({ ...limits, after: 1 }), pass({ ...limits, after: 1, owner: 'ada', stamp: 7 })]
+    expect([...kinds.map(({ kind }) => kind), change({ backup: true })]).toEqual(Array(3).fill('unreadable'))
+  })
+})

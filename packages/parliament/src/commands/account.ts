@@ -43,6 +43,8 @@ const limit = (describe: string, read: Reader<number>) =>
     isFlagOnly: true,
   })
 
+const onlyFlag = (describe: string): Setting<boolean> => ({ ...flag(describe), isFlagOnly: true })
+
 const UNITS = { b: 1, kb: 1_000, kib: 2 ** 10, mb: 1_000_000, mib: 2 ** 20, gb: 1_000_000_000, gib: 2 ** 30 }
 
 function bytesEachSecond(text: string): number {
@@ -55,6 +57,8 @@ function bytesEachSecond(text: string): number {
 const settings = {
   read: prefixes('read'),
   write: prefixes('write and read, of keys and locks'),
+  backup: onlyFlag('let it make backups, and so read all data'),
+  operate: onlyFlag('let it see all teams, free locks, choose the president, and set quotas and rate limits'),
   rate: limit('the most writes in a second', wholeNumber(1, 1_000_000_000)),
   bandwidth: limit('the most bytes of writes in a second, such as 20KiB', bytesEachSecond),
   ...citizenSettings,
@@ -67,11 +71,15 @@ const add = command({
   describe: 'add an account, and print only its URL',
   settings,
   args,
-  examples: [['account add billing --write billing/ --read cfg/', 'a service with keys and locks of its own']],
+  examples: [
+    ['account add billing --write billing/ --read cfg/', 'a service with keys and locks of its own'],
+    ['account add backups --backup', 'the host that makes the backups'],
+    ['account add ada --operate', 'a person on call'],
+  ],
   run: async ({ values, args: { name = '' }, json }) => {
     const wanted = settingsFrom(values)
-    if (wanted.read === undefined && wanted.write === undefined)
-      throw new ParliamentError('USAGE', 'the account could do nothing: give it --read or --write')
+    if (wanted.read === undefined && wanted.write === undefined && !wanted.backup && !wanted.operate)
+      throw new ParliamentError('USAGE', 'the account could do nothing: give it --read, --write, --backup or --operate')
     const added = await withAccounts(values, (accounts, signal) => accounts.add(name, wanted, { signal }))
     return printUrl(json, added)
   },
@@ -80,18 +88,31 @@ const add = command({
 const set = command({
   usage: 'set <name>',
   describe: 'replace the rights or limits that are given, and keep the others',
-  settings,
+  settings: {
+    'no-backup': onlyFlag('take the right --backup away'),
+    'no-operate': onlyFlag('take the right --operate away'),
+    ...settings,
+  },
   args,
   examples: [
     ['account set billing --rate 100 --bandwidth 20KiB', 'slow its writes down'],
     ["account set billing --rate none --write 'billing/,invoices/'", 'lift a limit, and give it a second prefix'],
+    ['account set ada --no-operate', 'take that right away'],
   ],
   run: async ({ values, args: { name = '' }, json }) => {
-    const wanted = settingsFrom(values)
+    const wanted = { ...settingsFrom(values) }
+    for (const right of ['backup', 'operate'] as const) {
+      if (!values[`no-${right}`]) continue
+      if (values[right]) throw new ParliamentError('USAGE', `give either --${right} or --no-${right}`)
+      wanted[right] = false
+    }
     if (Object.values(wanted).every((given) => given === undefined))
-      throw new ParliamentError('USAGE', 'nothing would change: give --read, --write, --rate or --bandwidth')
+      throw new ParliamentError(
+        'USAGE',
+        'nothing would change: give --read, --write, --rate, --bandwidth, --backup or --operate',
+      )
     const changed = await withAccounts(values, (accounts, signal) => accounts.set(name, wanted, { signal }))
-    const lost = changed.isNarrowed && changed.lost ? `, and has lost its right to ${prefixesText(changed.lost)}` : ''
+    const lost = changed.isNarrowed && changed.lost ? `, and has lost its right to ${allowedText(changed.lost)}` : ''
     return printChange(json, changed, `${name} ${rightsText(changed.account)}${lost}`)
   },
 })
@@ -100,8 +121,8 @@ const rotate = command({
   usage: 'rotate <name>',
   describe: 'print a new URL, while the old one still works; with --finish, end the old one',
   settings: {
-    finish: { ...flag('end the older secret, unless a client is connected with it'), isFlagOnly: true },
-    force: { ...flag('with --finish: end it even then'), isFlagOnly: true },
+    finish: onlyFlag('end the older secret, unless a client is connected with it'),
+    force: onlyFlag('with --finish: end it even then'),
     'unused-for': value<number | null>(
       'with --finish: end it only if every priest has seen no use of it for this long, such as 1d',
       daysOrLess,
@@ -189,13 +210,21 @@ const withAccounts = <T>(
   act: (accounts: Accounts, signal: AbortSignal) => Promise<T>,
 ): Promise<T> => asCitizen({ ...values, knowsSecret: true }, (citizen, signal) => act(citizen.accounts, signal))
 
-function settingsFrom({ read, write, rate, bandwidth }: Values<typeof settings>): AccountSettings {
+function settingsFrom(values: Values<typeof settings>): AccountSettings {
+  const { read, write, rate, bandwidth } = values
   for (const prefix of [...(read ?? []), ...(write ?? [])].filter((each) => /[\p{L}\p{N}]$/u.test(each)))
     printNote(
       `the prefix ${quoted(prefix)} also covers keys such as ${quoted(`${prefix}-old/a`)}: a folder ends with /`,
     )
   const limitOf = (given: number | 'none' | null) => (given === 'none' ? null : (given ?? undefined))
-  return { read: read ?? undefined, write: write ?? undefined, rate: limitOf(rate), bandwidth: limitOf(bandwidth) }
+  return {
+    read: read ?? undefined,
+    write: write ?? undefined,
+    rate: limitOf(rate),
+    bandwidth: limitOf(bandwidth),
+    backup: values.backup || undefined,
+    operate: values.operate || undefined,
+  }
 }
 
 function printUrl(json: boolean, { secret: _, ...changed }: AccountChanged & AccountAccess): number {
@@ -241,16 +270,22 @@ function warnOfUnanswered(priests: readonly string[]): void {
     )
 }
 
-function prefixesText({ read, write }: Pick<Account, 'read' | 'write'>): string {
+function allowedText({ read, write, backup, operate }: Pick<Account, 'read' | 'write' | 'backup' | 'operate'>): string {
   const keys = (given: readonly string[]) =>
     given.includes('') ? 'all keys' : given.map((prefix) => JSON.stringify(prefix)).join(', ')
-  const rights = [write.length > 0 && `write ${keys(write)}`, read.length > 0 && `read ${keys(read)}`]
+  const rights = [
+    write.length > 0 && `write ${keys(write)}`,
+    read.length > 0 && `read ${keys(read)}`,
+    backup && 'make backups',
+    operate && 'operate',
+  ]
   return rights.filter(Boolean).join(' and ')
 }
 
-function rightsText({ read, write, rate, bandwidth }: Account): string {
+function rightsText(account: Account): string {
+  const { rate, bandwidth } = account
   const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
-  return `may ${prefixesText({ read, write }) || 'do nothing'}, ${limits.length === 0 ? 'without a limit' : `with at most ${limits.join(' and ')} a second`}`
+  return `may ${allowedText(account) || 'do nothing'}, ${limits.length === 0 ? 'without a limit' : `with at most ${limits.join(' and ')} a second`}`
 }
 
 const CLIENTS_SHOWN_MAX = 10

@@ -123,6 +123,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   passed: null,
   applied: null,
   law: null,
+  lawState: null,
   level: null,
   latestLevel: null,
   holdLevel: null,

@@ -196,12 +196,14 @@ const latestStoreOf = (lines: readonly StatusLine[]) =>
 export function rightsText(lines: readonly StatusLine[]): string | null {
   const [latest] = lines.filter((line) => line.rights).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))
   if (!latest?.rights) return null
-  const { isAccount, read, write, rate, bandwidth } = latest.rights
+  const { isAccount, read, write, rate, bandwidth, backup, operate } = latest.rights
   const named = (prefixes: readonly string[]) =>
     prefixes.map((prefix) => (prefix === '' ? 'all keys' : `"${showInvisible(prefix)}"`)).join(', ') || 'nothing'
   const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
   const limited = limits.length === 0 ? '' : ` It is limited to ${limits.join(' and ')} a second.`
-  return `The ${isAccount ? 'account' : 'entry'} ${latest.entry} may write ${named(write)}, and read ${named(read)}.${limited}`
+  const powers = [backup && 'make backups', operate && 'operate the parliament'].filter(Boolean)
+  const also = powers.length === 0 ? '' : ` It may ${powers.join(' and ')}.`
+  return `The ${isAccount ? 'account' : 'entry'} ${latest.entry} may write ${named(write)}, and read ${named(read)}.${also}${limited}`
 }
 
 /** Of very many quotas, only the fullest are shown, so that the table of priests stays on the screen. */

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
@@ -228,4 +229,42 @@ test('a released client logs in with the 64 oldest accounts, and is told to upgr
   expect(await terminal.run(['put', 'a', '3', '--url', urls[64]])).toMatchObject({ code: 0 })
   await accounts.remove('team199')
   expect(await service({ url: urls[64] })('get', 'a')).toEqual({ value: '3' })
+})
+
+test('a backup host and a person on call work without the main secret, and a released client keeps their rights', async () => {
+  cluster = new Cluster()
+  await cluster.start()
+  const billing = await urlFrom('account', 'add', ...BILLING)
+  const [backups, ada] = [
+    await urlFrom('account', 'add', 'backups', '--backup'),
+    await urlFrom('account', 'add', 'ada', '--operate'),
+  ]
+  const admin = service({ url: await urlFrom('url') })
+  for (const name of ['backups', 'ada']) expect(await admin('accounts.set', name, { rate: 500 })).toEqual({})
+  const as = (url: string, ...words: string[]) => terminal.run([...words, '--url', url])
+  const works = async (url: string, words: string[], shown = '') =>
+    expect({ words, ...(await as(url, ...words)) }).toMatchObject({ code: 0, stdout: expect.stringContaining(shown) })
+  const { token } = await cluster.citizen(undefined, { secret: secretIn(billing) }).acquire('billing/job')
+
+  await works(backups, ['backup', '--to', 'backups', '--keep', '2', '--if-older', '1d'])
+  expect(readdirSync(terminal.path('backups')).filter((file) => file.includes('backup'))).toHaveLength(1)
+  const { president } = await cluster.citizen().status()
+  await eventually('the ledger has the date of the backup', async () => {
+    const { decrees = [] } = await Citizen.glance(cluster.citizen(), {})
+    return decrees.some(([, text]) => text === 'a backup was stored')
+  })
+
+  await works(ada, ['health'])
+  await works(ada, ['status'], 'operate')
+  await works(ada, ['clients'], 'account billing')
+  await works(ada, ['locks'], 'billing/job')
+  await works(ada, ['decree', 'limit', '2MiB', '--prefix', 'billing/'])
+  await works(ada, ['account', 'set', 'billing', '--rate', '10'], '10 writes')
+  await works(ada, ['account', 'list'], 'backups may make backups')
+  await works(ada, ['unlock', 'billing/job', '--token', `${token}`])
+  await works(ada, ['preside', `${cluster.names.find((name) => name !== president)}`])
+  const forbidden = { stdout: expect.stringContaining('FORBIDDEN') }
+  expect(await as(ada, 'account', 'url', 'billing', '--json')).toMatchObject(forbidden)
+  expect((await account('set', 'ada', '--no-operate')).stdout).toContain('has lost its right to operate')
+  expect(await as(ada, 'account', 'list', '--json')).toMatchObject(forbidden)
 })

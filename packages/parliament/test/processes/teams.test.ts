@@ -54,5 +54,7 @@ test('the lines of TEAMS take a service from its account to a quota, a rotation,
 
   await next()
   expect(await put(url, 'billing/a')).toMatchObject(refusal('WRONG_SECRET'))
+
+  for (let line = 0; line < 5; line++) await next()
   expect(steps).toEqual([])
 })

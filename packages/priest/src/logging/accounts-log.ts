@@ -1,4 +1,4 @@
-import { type Account, type Accounts, narrows } from '@paxon/law'
+import { type Account, type Accounts, narrows, powersOf } from '@paxon/law'
 import type { Log } from './log.ts'
 
 /** Logs the account changes that a decree has made. Salts are not logged. */
@@ -10,13 +10,18 @@ export function logAccounts(log: Log, decree: number, before: Accounts, now: Acc
   for (const { before: old, now: account } of changes) {
     if (account?.changedAt !== decree) continue
     const { name, read, write, rate, bandwidth } = account
-    const fields = { decree, account: name, read, write, rate, bandwidth }
+    const fields = { decree, account: name, read, write, rate, bandwidth, ...powersOf(account) }
     if (old === undefined) log.info({ event: 'account added', ...fields }, `notes that the account ${name} is added`)
     else {
       const change = changeOf(old, account)
       log.info({ event: 'account changed', ...fields, change }, `notes a change of the account ${name}: ${change}`)
     }
   }
+}
+
+/** Logs what an account has asked for with its right `backup` or `operate`. The request may still fail. */
+export function logAction(log: Log, account: string, action: string, remote: string): void {
+  log.info({ event: 'right used', account, action, remote }, `is asked by the account ${account} to ${action}`)
 }
 
 function changeOf(old: Account, now: Account): string {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { type Account, Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
+import { type Account, Accounts, type DefinedLaw, isDefinedLaw, type Law, powersOf } from '@paxon/law'
 import type { AcceptedSecret, Keyring, SecretsChange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { Rights } from './rights.ts'
@@ -98,9 +98,10 @@ export class Access {
     for (const listener of this.listeners) listener(change)
   }
 
-  private addRights({ name, read, write, rate, bandwidth, secrets }: Account): void {
+  private addRights(account: Account): void {
+    const { name, read, write, rate, bandwidth, secrets } = account
     for (const { version } of secrets)
-      this.byVersion.set(version, new Rights(name, read, write, { version, rate, bandwidth }))
+      this.byVersion.set(version, new Rights(name, read, write, { version, rate, bandwidth, ...powersOf(account) }))
   }
 
   /** Replaces all secrets and rights. @throws ParliamentError USAGE, and then nothing has changed */

@@ -1,4 +1,4 @@
-import type { AccountRights, KeyBounds, Subject } from '@paxon/law'
+import type { AccountRights, KeyBounds, Power, Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
 
 /** Why a request is refused, as a phrase such as "may not write the key …"; null if it is allowed. */
@@ -10,7 +10,7 @@ const PREFIX_CHARS_MAX = 30
 const PREFIXES_SHOWN_MAX = 3
 
 /** What the rights of an account have besides prefixes. */
-export interface AccountFacts extends Pick<AccountRights, 'rate' | 'bandwidth'> {
+export interface AccountFacts extends Pick<AccountRights, 'rate' | 'bandwidth' | Power> {
   /** The version of the account's secret. Requests carry it, so that they can be refused once it is revoked. */
   readonly version: number
 }
@@ -39,8 +39,13 @@ export class Rights {
     return `the ${this.account === null ? 'entry' : 'account'} ${this.name}`
   }
 
-  equals({ read, write }: Rights): boolean {
-    return JSON.stringify([read, write]) === JSON.stringify([this.read, this.write])
+  has(power: Power): boolean {
+    return this.account?.[power] === true
+  }
+
+  equals(other: Rights): boolean {
+    const textOf = (of: Rights) => JSON.stringify([of.read, of.write, of.has('backup'), of.has('operate')])
+    return textOf(other) === textOf(this)
   }
 
   toRead(subject: Subject, name: string): Objection {

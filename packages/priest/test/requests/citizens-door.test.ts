@@ -82,6 +82,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock(), buffer
     counts: new Counts(),
     samples: () => ({ life: '', now: 0, samples: [], views: [] }),
     access: new Access(null),
+    onAction: () => {},
     onForbidden: () => {},
     onLoad: () => {},
     onReply: () => {},

@@ -7,6 +7,7 @@ import { planOfPrograms } from '../programs/plan.ts'
 import { Chance } from './chance.ts'
 import type { PriestHost, World } from './hosts.ts'
 import { readJson } from './law.ts'
+import { OnCall } from './on-call.ts'
 import { attempt, type ProgramPlan, SimulatedProgram, steady } from './programs.ts'
 
 /** One seed in six has an extra run, in which accounts are added, narrowed, rotated and removed under faults. */
@@ -59,6 +60,8 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
   /** The secret and prefix with which each key was put. */
   private readonly puts = new Map<string, UsedAccess>()
   private readonly ofRotations = this.chance.split('rotations')
+  private readonly ofOperators = this.chance.split('operators')
+  private operator: OnCall | null = null
   private count = 0
 
   constructor(world: World, hosts: readonly PriestHost[], chance: Chance) {
@@ -70,11 +73,13 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
 
   override begin(): void {
     for (const team of this.teams) void this.manage(team)
+    void this.manageOperators()
   }
 
   override finish(): void {
     super.finish()
     for (const client of this.clients) client.finish()
+    this.operator?.finish()
   }
 
   /** Checks after the faults that a new account works immediately at each priest, and then runs the checker. */
@@ -115,6 +120,29 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
       for (const number of [team.from - 1, team.from])
         void attempt(this.citizen.put(`${prefixOf(team, number)}news`, `news-${++this.count}`, { deadlineMs: CALL_MS }))
       await this.wait(chance.waitMs(400))
+    }
+  }
+
+  /** Gives one account after another the rights `backup` and `operate`, and takes them away again. */
+  private async manageOperators(): Promise<void> {
+    const { ofOperators: chance, world, checker } = this
+    const { accounts } = this.citizen
+    const options = { deadlineMs: CALL_MS }
+    for (let number = 1; !this.isFinished; number++) {
+      const account = `operator${number}`
+      const added = await attempt(accounts.add(account, { backup: true, operate: true }, options))
+      if (added !== null && !this.isFinished) {
+        const plan = { ...steady(account), account, checker }
+        const operator = new OnCall(world, plan, [chance.pick(this.hosts).url], chance.split(account), added.secret)
+        this.operator?.end()
+        this.operator = operator
+        operator.begin()
+        await this.wait(chance.waitMs(1_000))
+        const changed = await attempt(accounts.set(account, { backup: false, operate: false }, options))
+        if (changed !== null) this.ended([account], changed.decree)
+        operator.call()
+      }
+      await this.wait(chance.waitMs(1_000))
     }
   }
 

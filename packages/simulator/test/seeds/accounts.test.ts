@@ -1,6 +1,7 @@
 import { Accounts, KeyValueLaw } from '@paxon/law'
 import { AccountCatchUp } from '../../../priest/src/rights/account-catch-up.ts'
 import { AccountLimits } from '../../../priest/src/rights/account-limits.ts'
+import { Rights } from '../../../priest/src/rights/rights.ts'
 import { simulateAccounts } from '../../src/run.ts'
 
 /** Several seeds have to run until one shows the bug. */
@@ -15,8 +16,10 @@ const trustOwnCopy = () => {
 const refuseAtOnce = () => jest.spyOn(AccountCatchUp.prototype, 'catchUp').mockImplementation((done) => done(true))
 const keepOwner = () => jest.spyOn(KeyValueLaw.prototype, 'disown').mockReturnValue()
 const releaseAnywhere = () => jest.spyOn(KeyValueLaw.prototype, 'releasesBeyond').mockReturnValue(false)
+const trustOperators = () => jest.spyOn(Rights.prototype, 'has').mockReturnValue(true)
 
 test.each([
+  ['let a former operator go on', trustOperators, 'with operator'],
   ['let a new account inherit leases', keepOwner, 'has inherited'],
   ['end a lease in a lost prefix', releaseAnywhere, 'in the lost prefix'],
   ['trust only their own copy of the accounts', trustOwnCopy, 'that access had ended'],

@@ -168,10 +168,15 @@ export function rightsProblems(told: readonly Told[]): Problem[] {
 }
 
 /** Returns a word or two on why a priest's law does not answer; null if it does. */
-export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
+export function lawTrouble({
+  law,
+  lawState,
+  ownLaw,
+}: Pick<PriestStatus, 'law' | 'lawState' | 'ownLaw'>): string | null {
   if (ownLaw?.halted) return 'halted'
   if (ownLaw?.isDisputed) return 'disputed'
-  return law === null || law.state === 'good' ? null : law.state
+  const state = law?.state ?? lawState ?? 'good'
+  return state === 'good' ? null : state
 }
 
 /**

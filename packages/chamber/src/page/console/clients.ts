@@ -10,6 +10,7 @@ import {
 import { flooderOf, idOf, type RatedClient } from '../../live/account-use.ts'
 import type { Follower } from '../../live/follower.ts'
 import { ROWS } from '../../live/keys.ts'
+import { operates } from '../../live/team.ts'
 import type { RatedList, UseReading } from '../../live/use-reading.ts'
 import { countOf, countText, oneLine } from '../../live/value-texts.ts'
 import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.ts'
@@ -82,7 +83,7 @@ function teamCell(follower: Follower, client: ListedClient): Child {
       ? html('span', {}, follower.hasSecret ? 'main secret' : 'no secret')
       : link({ view: 'clients', team: entry }, `${isAccount ? 'account' : 'entry'} ${entry}`)
   const slow = button('Slow…', () => askToSlowClient(follower, client), { 'aria-label': `Slow… ${nameOf(client)}` })
-  return html('div', { class: 'team' }, team, follower.team === null ? slow : '')
+  return html('div', { class: 'team' }, team, operates(follower.team) ? slow : '')
 }
 
 export function showBusiest(follower: Follower, use: UseReading): void {

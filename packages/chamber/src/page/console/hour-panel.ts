@@ -4,6 +4,7 @@ import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.t
 import type { Marks, Span } from '../../live/hour-marks.ts'
 import type { HourReading } from '../../live/hour-reading.ts'
 import type { LivePriest } from '../../live/live-scene.ts'
+import { operates } from '../../live/team.ts'
 import { clockText, countText } from '../../live/value-texts.ts'
 import { asSentence } from '../../scene/explain.ts'
 import { byId, html, patch, remark } from '../elements.ts'
@@ -97,8 +98,8 @@ export class HourPanel {
   }
 
   draw({ told }: HourReading, { priests, team }: Follower): void {
-    // Show the charts only with the main secret, since they reveal every account's activity.
-    byId('hour').hidden = team !== null
+    // Show the charts only to operators, since they reveal every account's activity.
+    byId('hour').hidden = !operates(team)
     const isEmpty = told === null || told.lives.length === 0
     this.body.hidden = this.span.hidden = isEmpty
     if (!isEmpty) this.redraw(told, priests)

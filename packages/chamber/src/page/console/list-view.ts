@@ -3,7 +3,7 @@ import { systemClock } from '@paxon/messenger'
 import type { Follower } from '../../live/follower.ts'
 import { hasOwnLaw, pauseOf } from '../../live/live-scene.ts'
 import { RefreshedAnswer } from '../../live/refreshed-answer.ts'
-import { mayWrite, topFolders } from '../../live/team.ts'
+import { mayWrite, operates, topFolders } from '../../live/team.ts'
 import { oneLine } from '../../live/value-texts.ts'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.ts'
 import { link, noteRoute, type Route } from './route.ts'
@@ -90,7 +90,7 @@ export abstract class ListView<T, P> {
     this.bar.hidden = isOwn
     if (isOwn) return patch(this.list, remark('This parliament has a law of its own, with neither keys nor locks.'))
     if (follower.priests.every(({ status }) => status === null)) return
-    const folders = topFolders(follower.team, this.prefix)
+    const folders = this.id === 'locks' && operates(follower.team) ? null : topFolders(follower.team, this.prefix)
     for (const tool of this.bar.querySelectorAll('button.reads')) tool.toggleAttribute('hidden', folders !== null)
     const isWritable = reachesInto(follower.team?.rights ?? { write: [''] }, this.prefix)
     this.bar.querySelector('button.writes')?.toggleAttribute('hidden', !isWritable)

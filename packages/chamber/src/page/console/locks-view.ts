@@ -13,7 +13,7 @@ import type { Follower } from '../../live/follower.ts'
 import { ROWS } from '../../live/keys.ts'
 import { pauseOf } from '../../live/live-scene.ts'
 import { RefreshedAnswer } from '../../live/refreshed-answer.ts'
-import { mayWrite } from '../../live/team.ts'
+import { mayWrite, operates } from '../../live/team.ts'
 import { CLIENTS_MS } from '../../live/use-reading.ts'
 import { countText, oneLine } from '../../live/value-texts.ts'
 import { breakable, button, type Child, html, remark, table } from '../elements.ts'
@@ -91,7 +91,7 @@ export class LocksView extends ListView<LockPage, number> {
     const rows = withClients(locks, list ?? { clients: [] }).map(({ name, holders, waiting }) => {
       const holding = named('ul', holders, (holder) => [
         `, token ${holder.token}, held for at least ${timeText(holder.heldMs + systemClock.now() - readAt)} `,
-        !mayWrite(this.follower, name)
+        !mayWrite(this.follower, name) && !operates(this.follower.team)
           ? ''
           : button('Free…', () => this.askFree(name, holder, holder.client), {
               'aria-label': `Free ${name}, token ${holder.token}`,

@@ -3,6 +3,7 @@ import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-
 import type { Follower } from '../../live/follower.ts'
 import { storeOf } from '../../live/history.ts'
 import { type RefusedTeam, refusalText } from '../../live/refused-writes.ts'
+import { operates } from '../../live/team.ts'
 import { countText, oneLine } from '../../live/value-texts.ts'
 import { asSentence } from '../../scene/explain.ts'
 import { byId, type Child, html, patch, remark } from '../elements.ts'
@@ -62,14 +63,15 @@ const FULL =
   'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
 
 /**
- * Renders the panel of rate limits and quotas. With the main secret, it lists the accounts that have reached theirs,
+ * Renders the panel of rate limits and quotas. For an operator, it lists the accounts that have reached theirs,
  * next to the charts. Otherwise it shows the user's own, at the top.
  */
 export function showTeams(
-  { team, priests }: Follower,
+  { team: viewer, priests }: Follower,
   teams: readonly TeamUse[],
   refused: readonly RefusedTeam[],
 ): void {
+  const team = operates(viewer) ? null : viewer
   const [panel, next] = [byId('teams'), byId(team === null ? 'busiest' : 'hour')]
   if (panel.nextElementSibling !== next) next.before(panel)
   const all = fullestPrefixes(storeOf(priests))
