@@ -159,6 +159,14 @@ groups:
         annotations:
           summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old."
           runbook: docs/operations/RUNBOOK.md#an-old-backup
+      - alert: PaxonStandbyLags
+        # Only a president with --standby has this metric.
+        expr: max by (job, namespace) (paxon_standby_lag_seconds) > 30
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby of {{ $labels.job }} is absent or over 30 s behind, so the second site lacks writes."
+          runbook: docs/operations/RUNBOOK.md#the-standby-lags
       - alert: PaxonCertificateEnds
         expr: paxon_certificate_end_seconds - time() < 14 * 86400
         labels: { severity: warning }

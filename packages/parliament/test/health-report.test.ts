@@ -305,3 +305,13 @@ test.each(Object.keys(ALERTS) as Problem['problem'][])(
     expect(ALERTS[kind] === null ? read('docs/operations/MONITORING.md') : rule).toContain(`RUNBOOK.md#${section}`)
   },
 )
+
+test.each([
+  [240, /standby delta .* 0\.3 s/, false],
+  [31_000, /standby delta .* 31 s/, true],
+  [null, /standby delta is absent/, true],
+])('a standby that lags by %s ms is a note, which leaves the parliament healthy', (standbyLagMs, text, hasSteps) => {
+  const report = judgeHealth([alpha, line('beta', { standby: 'delta', standbyLagMs }), gamma], { trial: PASSED })
+  const runbook = hasSteps ? 'docs/operations/RUNBOOK.md#the-standby-lags' : null
+  expect(report).toMatchObject({ health: 'healthy', notes: [{ text: expect.stringMatching(text), runbook }] })
+})

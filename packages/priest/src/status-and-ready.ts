@@ -67,6 +67,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     rss: environment.residentBytes(),
     ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),
     ...member?.memoryCheck.status,
+    ...member?.standbyLag?.status,
     release: RELEASE,
     ...(certificateEndsAt ? { certificateEndsAt: new Date(certificateEndsAt).toISOString() } : {}),
     pid: environment.pid,

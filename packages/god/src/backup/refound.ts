@@ -14,11 +14,13 @@ import {
   NewerLevelError,
   RevisionError,
   type RollInForce,
+  readDate,
   SNAPSHOTS_LEVEL,
 } from '@paxon/law'
 import {
   type Disk,
   doubtedLedgersIn,
+  type HeldDecree,
   isFileError,
   joinedIds,
   type LedgerFolders,
@@ -80,6 +82,8 @@ export type Range = readonly [from: number, to: number]
 export interface Found {
   /** The last decree found. Later ones may have existed, unless `isMajority` is true. */
   readonly decree: number
+  /** When the last write found was proposed, by its president's clock, in ISO 8601. Omitted if no ledger shows that. */
+  readonly date?: string
   /**
    * Whether the ledgers form a majority (of each roll, during a membership change). If so, every acknowledged write was
    * recovered, unless a ledger is an outdated copy.
@@ -256,6 +260,15 @@ function carryOutAll(
   const damage: string[] = []
   const deciding = new Set<RollInForce>()
   let firstDisputed: number | null = null
+  const lastDated = { number: 0, date: 0 }
+  /** Passes a ledger's decrees on, and notes the last date. Those before the snapshot count too: none may follow it. */
+  function* dated(ledger: Iterable<HeldDecree>): Generator<HeldDecree> {
+    for (const held of ledger) {
+      const date = held.number > lastDated.number ? readDate(held.decree) : null
+      if (date !== null) Object.assign(lastDated, { number: held.number, date })
+      yield held
+    }
+  }
   /**
    * Adds the next decree number to `ranges` (uncertain or missing), and records the roll that voted on it. Only a
    * majority of that roll, not of a later one, can show what passed.
@@ -285,7 +298,7 @@ function carryOutAll(
       reading.decrees(),
       reading.findings.length === 0 ? [] : readable(folder, () => salvageDecrees(disk, place)),
     ])
-    for (const { number, decree, hasPassed, isDisputed } of mergedDecrees(ledgers, executor.number)) {
+    for (const { number, decree, hasPassed, isDisputed } of mergedDecrees(ledgers.map(dated), executor.number)) {
       requireNoneCut(number)
       for (let gap = executor.number + 1; gap < number; gap++) {
         doubtNext(missing)
@@ -319,6 +332,7 @@ function carryOutAll(
     executor,
     rolls,
     decree: executor.number,
+    ...(lastDated.number > 0 && { date: new Date(lastDated.date).toISOString() }),
     isMajority,
     lacking: [...lacking],
     uncertain,

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import {
   callBody,
   defineLaw,
+  encodeDated,
   encodeEnvelope,
   KeyValueLaw,
   type Law,
@@ -119,6 +120,18 @@ test('one of three: takes its votes, and says that they are uncertain and that l
   const { get, executor, founding: next } = beginningOf(disk, at('one-new/gamma'))
   expect(get('colour')).toEqual({ value: 'red', version: 4 })
   expect([executor.level, next.format, next.law]).toEqual([SNAPSHOTS_LEVEL, SNAPSHOTS_LEVEL, founding.law])
+})
+
+test('says when the last write was made, also if a decree without a date follows it', async () => {
+  const putAt = (seq: number, date: number) =>
+    encodeDated([{ kind: 'decree', session: 1, seq, acked: 0, time: 0, body: putBody('k', 'v') }], {
+      date,
+      decreeBytesMax: 1_000,
+    })
+  const records = [voted(1, 1, ...DECREES, ...putAt(3, 2_000), ...putAt(4, 5_000), OLIVE_DAY), passedTo(6)]
+  const folder = await ledgerOf('dated', BETA, records, { ...founding, format: 10 })
+  const { from } = await refound({ folders: [folder], dir: at('dated-new'), ...quietly() })
+  expect(from).toMatchObject({ decree: 6, date: '1970-01-01T00:00:05.000Z' })
 })
 
 test('two ledgers with a flipped bit each: takes the decrees behind the damage from both', async () => {

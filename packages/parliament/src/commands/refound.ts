@@ -64,6 +64,7 @@ export const refound = command({
       { parliament, decree, priests: refounded.priests, from, running, unreached, leases, accounts, secrets },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
+        ...(from.date ? [`The last write that it has is from ${from.date}, by the clock of the old president.`] : []),
         ...(from.damage ?? []).map((what) => `Damage in ${what}.`),
         ...missingText(from),
         ...running.map(

@@ -155,6 +155,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   noSeat: null,
   certificateEndsAt: null,
   lastResort: null,
+  standbyLagMs: null,
   standby: null,
   predecessors: null,
   pid: null,

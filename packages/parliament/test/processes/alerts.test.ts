@@ -111,6 +111,20 @@ const CAUSES: readonly Cause[] = [
   { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
   { what: 'the last backup is 25 hours old', fires: [], once: backedUpHoursAgo(25) },
   { what: 'the last backup is 27 hours old', fires: ['PaxonBackupOld'], once: backedUpHoursAgo(27) },
+  {
+    what: 'the standby follows',
+    fires: [],
+    options: () => ({ standby: 'delta' }),
+    once: ({ island }) => void island.host('delta').start({ noSeat: true }),
+  },
+  { what: 'the standby never comes', fires: ['PaxonStandbyLags'], options: () => ({ standby: 'delta' }) },
+  {
+    what: 'the standby is lost',
+    fires: ['PaxonStandbyLags'],
+    options: () => ({ standby: 'delta' }),
+    once: ({ island }) => void island.host('delta').start({ noSeat: true }),
+    again: ({ island }, scrape) => scrape === 1 && island.host('delta').kill(),
+  },
   { what: 'writes take 600 ms', fires: ['PaxonWritesSlow'], again: writeFromAfar, scrapes: 24 },
   { what: 'one write takes 600 ms', fires: [], once: writeFromAfar, staysFor: 24 },
   { what: 'certificates end in 13 days', fires: ['PaxonCertificateEnds'], options: certifiedFor(13) },
@@ -302,7 +316,10 @@ async function suffer(cause: Cause): Promise<{ series: string; values: string }[
   }
   scrapes.push(...Array(1 + count + staysFor - scrapes.length).fill(scrapes.at(-1)))
   const all = new Set(scrapes.flatMap((samples) => [...samples.keys()]))
-  return [...all].map((series) => ({ series, values: scrapes.map((at) => at.get(series) ?? 'stale').join(' ') }))
+  return [...all].map((series) => ({
+    series,
+    values: scrapes.map((at) => String(at.get(series) ?? 'stale').replace('Infinity', 'Inf')).join(' '),
+  }))
 }
 
 /** With the labels and the series `up` that Prometheus adds. */

@@ -108,7 +108,8 @@ withPrometheus('the metrics', () => {
     for (const expr of queries.filter((each) => /process_|nodejs_/.test(each)))
       expect(expr).toContain('and on (instance)')
     // Not even NaN is at least 0.
-    for (const expr of queries)
+    // `up` has no standby. The tests of the alerts have one.
+    for (const expr of queries.filter((each) => !each.includes('paxon_standby_lag_seconds')))
       await holds(
         `(${expr.replaceAll('$job', 'paxon').replaceAll('$namespace', '').replaceAll('$__rate_interval', '1m')}) >= 0`,
       )

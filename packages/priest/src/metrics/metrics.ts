@@ -52,7 +52,7 @@ export const metricsText = async (facts: MetricsFacts): Promise<string> =>
   ])
 
 function ofParliament({ status, health, counts, member, certificateEndsAt: end }: MetricsFacts): Metric[] {
-  const { name, president, seats, roll } = status
+  const { name, president, seats, roll, standbyLagMs } = status
   const verdict = member?.lawKeeper.verdict
   return [
     gauge('paxon_presides', member?.core.presides === true, 'Whether this priest is the president.'),
@@ -70,6 +70,11 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
       'Whether its name is on the roll in force.',
     ),
     gauge('paxon_learners', member?.attendance.learnerCount, 'Other priests that are connected and have no seat.'),
+    gauge(
+      'paxon_standby_lag_seconds',
+      standbyLagMs === null ? Number.POSITIVE_INFINITY : standbyLagMs && standbyLagMs / 1_000,
+      'At the president: how far the standby is behind at most.',
+    ),
     gauge('paxon_roll_change_waits', roll && isChangeWaiting(roll), 'Whether a change of the roll is pending.'),
     gauge('paxon_roll_unsettled', roll && !roll.isSettled, 'Whether the last change of the roll is not settled.'),
     gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),

@@ -93,8 +93,8 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   const listed = [...page.matchAll(/^\| (`(?:paxon|process|nodejs)_.*?) \|/gm)].flatMap(([, cell = '']) =>
     [...cell.matchAll(/`(\w+)/g)].map(([, name]) => name),
   )
-  // These priests have no door for HTTP, and no metrics of teams. Other tests compare those with the page.
-  expect(listed.filter((name) => !/^paxon_(http|team|quota)_/.test(name ?? '')).sort()).toEqual(
+  // These priests have no door for HTTP, no standby, and no metrics of teams. Other tests compare those with the page.
+  expect(listed.filter((name) => !/^paxon_(http|standby|team|quota)_/.test(name ?? '')).sort()).toEqual(
     [...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name).sort(),
   )
 })

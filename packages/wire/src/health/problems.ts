@@ -203,6 +203,9 @@ export function storeProblems(store: PriestStatus['store']): Problem[] {
   return [problem('store', null, `the store is ${usedPercent}% full${room}`)]
 }
 
+/** A standby that is further behind needs attention. The alert uses the same number. */
+export const STANDBY_WARN_MS = 30_000
+
 export const RECORDS_SECTION = 'no-room-for-idempotency-keys'
 
 export type RecordBudget = NonNullable<NonNullable<PriestStatus['store']>['records']>[number]

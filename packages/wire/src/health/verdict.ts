@@ -18,6 +18,7 @@ import {
   recordNotes,
   rightsProblems,
   runbookAt,
+  STANDBY_WARN_MS,
   storeProblems,
   strayProblems,
 } from './problems.ts'
@@ -191,11 +192,22 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
     ...(change === null ? [] : [note(`a ${change.text}`, 'a-change-of-the-roll-waits')]),
     ...[...holdTexts(all), ...secretTexts(all)].map((text) => note(`the ${text}`)),
     ...(unseated.length === 0 ? [] : [note(`the charter also names ${unseated.join(', ')}, but the roll does not`)]),
+    ...standbyNotes(toldIn(all)),
     ...divergedTexts(toldIn(all)).map((text) => note(text, 'a-ledger-is-in-doubt')),
     ...snapshotTexts(toldIn(all)).map((text) => note(text, PROBLEM_SECTIONS.law)),
     ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
     ...recordNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, RECORDS_SECTION)),
   ]
+}
+
+/** Says how far the standby lags. It is a note, since an outage of the second site must not block a deploy. */
+function standbyNotes(told: readonly Told[]): Note[] {
+  const { standby, standbyLagMs: ms } = told.find((one) => one.standbyLagMs !== undefined) ?? {}
+  if (ms === undefined) return []
+  const runbook = runbookAt('the-standby-lags')
+  if (ms === null) return [{ text: `the standby ${standby} is absent or has not caught up yet`, runbook }]
+  const text = `the standby ${standby} is at most ${Math.ceil(ms / 100) / 10} s behind`
+  return [{ text, runbook: ms > STANDBY_WARN_MS ? runbook : null }]
 }
 
 const divergedTexts = (told: readonly Told[]): string[] =>
