@@ -46,8 +46,8 @@ export interface MessengerOptions {
    * peer's process is gone.
    */
   readonly onLost: (name: Name, refused: boolean) => void
-  /** Called when the process at `url` closes the connection in answer to this priest's hello. */
-  readonly onRejected?: (url: string, reason: CloseReason) => void
+  /** Called when the process at a peer's address closes the connection in answer to this priest's hello. */
+  readonly onRejected?: (name: Name, reason: CloseReason) => void
   /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
   readonly onFault: (fault: Fault) => void
@@ -162,6 +162,7 @@ export class Messenger {
     for (const peer of this.outgoing.values()) peer.queue?.flush(encoder)
   }
 
+  /** @internal */
   addressOf(name: Name): string | undefined {
     return this.addresses.get(name)
   }
@@ -293,7 +294,7 @@ export class Messenger {
       refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => onMet(theirs, 'out'),
       onLost: (refused) => onLost(peer, refused),
-      onRejected: (reason) => this.options.onRejected?.(url, reason),
+      onRejected: (reason) => this.options.onRejected?.(peer, reason),
       onRoundTrip: (ms) => this.options.onRoundTrip?.(peer, ms),
       onFault,
     })
