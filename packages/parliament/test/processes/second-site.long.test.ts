@@ -97,14 +97,14 @@ async function prepare(): Promise<Counter> {
   await type('health', 'a')
   const { line } = next('url')
   expect(await sites.run('a', line)).toContain(sites.addressOf('d'))
-  return new Counter(await sites.run('a', `${line.replace(' url', ' account url shop')} 2>/dev/null`))
+  return new Counter(await sites.run('a', line.replace(' url', ' account url shop')))
 }
 
 async function takeOver(): Promise<number> {
   await sites.stop('d')
   await type('founders', 'd')
   // The link's proxies keep the ports open, so this also takes the longest wait for silent machines.
-  const output = await type('refound', 'd', ' --gone alpha,beta,gamma')
+  const output = await type('refound', 'd', ' --gone alpha,beta,gamma 2>&1')
   expect(output).not.toContain('config.json')
   await type('adopt', 'd')
   sites.serve('d')

@@ -83,10 +83,10 @@ export class Sites {
     cpSync(this.terminal.path(from), this.terminal.path(to), { recursive: true })
   }
 
-  /** Runs a line on a machine. @throws unless it exits with 0 */
+  /** Runs a line on a machine, and returns its stdout. @throws unless it exits with 0 */
   async run(machine: string, line: string): Promise<string> {
     const { code, stdout, stderr } = await this.start(machine, line).ended
-    if (code === 0) return stdout + stderr
+    if (code === 0) return stdout
     const logs = [...this.services.values()].map(({ service }) => service.runs.at(-1))
     throw new Error(`${line} ended with ${code}:\n${stdout}${stderr}\n${logs.join('\n')}`)
   }
