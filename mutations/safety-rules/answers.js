@@ -190,6 +190,11 @@ export const ANSWERS = [
     test: ['packages/http/test/idempotency.heavy.test.ts', 'a repeat that gives up gets no 409'],
   },
   {
+    name: 'late-acquire-after-409',
+    edit: ['packages/law/src/key-value/key-value-law.ts', ' || seen < this.records.givenUpIn', ''],
+    test: ['packages/http/test/lock-requests.heavy.test.ts', 'stuck on its way gets no lock after a 409'],
+  },
+  {
     name: 'shared-records-changed',
     edit: ['packages/law/src/key-value/packed-records.ts', 'if (chunk.isShared) Object', 'if (false) Object'],
     test: ['packages/law/test/key-value/packed-records.test.ts', 'a frozen list stays as it was'],

@@ -436,7 +436,9 @@ describe.each([10, 11])('a lease or a lock at level %i', (holdLevel) => {
     const { token } = (await ask(president.name, 'POST /v1/lock', BOB, 'k')).json
     await ask(president.name, 'POST /v1/unlock', { name: 'l', token })
     follower.thaw()
-    expect(await done(first.reply)).toMatchObject(refused(410, 'LEASE_ENDED'))
+    // At level 11 the frozen attempt has got the lock with its lease, and only its answer is late.
+    const late = holdLevel === 10 ? refused(410, 'LEASE_ENDED') : { json: { token } }
+    expect(await done(first.reply)).toMatchObject(late)
     expect((await done(citizen.lockStatus('l'))).holders).toEqual([])
   })
 
