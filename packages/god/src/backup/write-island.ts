@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { firstStateInPieces, type OldLeases, type Pieces, SALT_BYTES } from '@paxon/law'
+import { firstStateInPieces, namesOfAccounts, type OldLeases, type Pieces, SALT_BYTES } from '@paxon/law'
 import {
   asErrno,
   DISK_RESERVE_BYTES,
@@ -183,7 +183,7 @@ export async function writeIslandWith(
 const secretsUndecided = (accounts: readonly string[]): ParliamentError =>
   new ParliamentError(
     'USAGE',
-    `the old state has the accounts ${accounts.join(', ')}, and their secrets may have been revoked since, so nothing was written. Give the option \`secrets: 'new'\` and then hand out new URLs, or the option \`secrets: 'keep'\` to let the URLs of that time work again. Removed accounts and wider rights return either way, but are useless to old secrets after the option \`secrets: 'new'\``,
+    `the old state has the accounts ${namesOfAccounts(accounts)}, and their secrets may have been revoked since, so nothing was written. Give the option \`secrets: 'new'\` and then hand out new URLs, or the option \`secrets: 'keep'\` to let the URLs of that time work again. Removed accounts and wider rights return either way, but are useless to old secrets after the option \`secrets: 'new'\``,
   )
 
 /**

@@ -235,6 +235,14 @@ export class Accounts {
   }
 }
 
+const NAMES_SHOWN_MAX = 10
+
+/** Lists accounts in a message. Of many, it names the first few. */
+export function namesOfAccounts(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN_MAX
+  return `${names.slice(0, NAMES_SHOWN_MAX).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
 export const accountsMaxAt = (level: number): number => (level < MANY_TEAMS_LEVEL ? FEW_ACCOUNTS_MAX : ACCOUNTS_MAX)
 
 /** The size of an account's prefixes as JSON; 0 without an account. */

@@ -10,6 +10,7 @@ import {
   firstStateInPieces,
   KeyValueLaw,
   LawExecutor,
+  namesOfAccounts,
   narrows,
   putBody,
   readAccountChange,
@@ -219,4 +220,11 @@ describe('a decree of limits', () => {
     const kinds = [pass({ ...limits, after: 1 }), pass({ ...limits, after: 1, owner: 'ada', stamp: 7 })]
     expect([...kinds.map(({ kind }) => kind), change({ backup: true })]).toEqual(Array(3).fill('unreadable'))
   })
+})
+
+test('a message names only the first ten of many accounts', () => {
+  expect([namesOfAccounts([...'ab']), namesOfAccounts([...'abcdefghijkl'])]).toEqual([
+    'a, b',
+    'a, b, c, d, e, f, g, h, i, j and 2 more',
+  ])
 })

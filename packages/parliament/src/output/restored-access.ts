@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { NewIslandOptions } from '@paxon/god'
+import { namesOfAccounts } from '@paxon/law'
 import { commandLine } from '@paxon/wire'
 
 interface Flags {
@@ -25,7 +26,7 @@ export function accessText(accounts: readonly string[] = [], options: NewIslandO
 /** @param reach the flags with which a command finds the new parliament */
 function accountsText(accounts: readonly string[], { secrets }: NewIslandOptions, reach: Record<string, string>) {
   if (accounts.length === 0) return []
-  const names = accounts.join(', ')
+  const names = namesOfAccounts(accounts)
   if (secrets === undefined) return [`It has the accounts ${names}, with their latest rights and secrets.`]
   const check = `Once it runs, check "${commandLine('account list', [], reach)}"`
   const urls =
