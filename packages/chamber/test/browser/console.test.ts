@@ -330,7 +330,7 @@ inWholeBrowser(
         await shows('#hour [data-name=writes]', /\d\/s/)
         await shows('#store', '62 more quotas')
         await show('Clients')
-        await shows('.accounts', 'Show the busiest 64 of 71 accounts')
+        await shows('.accounts', `Show the busiest 64 of ${(await admin.accounts.list()).accounts.length} accounts`)
         await page.getByRole('searchbox', { name: 'Find an account' }).fill('many79')
         await shows('.accounts tbody', /^many79.*of its quota/)
         await expectUsable()
