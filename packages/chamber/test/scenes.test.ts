@@ -114,7 +114,7 @@ function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), cli
   const verdict = judgeHealth(priests.map((priest) => sightingOf(priest)))
   const use = new UseReading({ priests, verdict, team: null } as unknown as Follower, () => {})
   use.clients.answer = { ...listOf(), clients: rated }
-  use.accounts.answer = [...(accounts.at(-1) ?? [])]
+  use.accounts.answer = { accounts: (accounts.at(-1) ?? []).map((each) => ({ ...each, changedAt: 1 })), changedAt: 1 }
   const { word, summary, items } = bannerOf(priests, verdict, [
     ...quotaRefusals(use.refused),
     ...slowedTeams(use.teams),
