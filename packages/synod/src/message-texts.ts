@@ -11,11 +11,14 @@ import type { LedgerRecord } from './records.ts'
 const DECREE_CHARS = 40
 const RUN_DECREES = 4
 
-/** Formats a decree verbatim if it is short printable ASCII, otherwise as its length. */
+/** Visible characters of any script, and the joiner within an emoji. U+FFFD stands for bytes that are not UTF-8. */
+const PRINTABLE = /^(?:(?!\uFFFD)[\p{L}\p{M}\p{N}\p{P}\p{S} ]|(?<=[\p{So}\p{Sk}\uFE0F])\u200D)*$/u
+
+/** Formats a decree verbatim if it is a short printable text, otherwise as its length. */
 export function decreeText(decree: Decree): string {
   if (isOliveDay(decree)) return 'olive-day'
-  const isShown = decree.length <= DECREE_CHARS && decree.every((byte) => byte >= 0x20 && byte < 0x7f)
-  return isShown ? String.fromCharCode(...decree) : `${decree.length} bytes`
+  const text = decree.length > 3 * DECREE_CHARS ? null : new TextDecoder('utf-8', { ignoreBOM: true }).decode(decree)
+  return text !== null && text.length <= DECREE_CHARS && PRINTABLE.test(text) ? text : `${decree.length} bytes`
 }
 
 /** Formats a range of numbers as `3` or `3-5`. */

@@ -1,4 +1,4 @@
-import { askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
+import { DEADLINE_MS_MAX, askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
 import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.ts'
@@ -83,6 +83,7 @@ export interface FollowerOptions {
 export class Follower {
   /** The client for the user's own requests. */
   readonly citizen: Citizen
+  readonly writer: Citizen
   /** Why the decrees cannot be shown; null if they can. */
   unread: string | null = null
   /** The priests as of the last polling round. */
@@ -116,6 +117,7 @@ export class Follower {
     const { priests } = options
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
+    this.writer = this.citizenOf(priests.map(({ url }) => url), DEADLINE_MS_MAX)
     this.priests = wholeParliament([...this.known.values()])
     this.citizens = new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])]))
     void this.askAll()
@@ -168,15 +170,16 @@ export class Follower {
   close(): void {
     this.end.abort()
     this.citizen.close()
+    this.writer.close()
   }
 
   private get isOver(): boolean {
     return this.end.signal.aborted
   }
 
-  private citizenOf(at: readonly string[]): Citizen {
+  private citizenOf(at: readonly string[], deadlineMs?: number): Citizen {
     const { secret, network, name } = this.options
-    return new Citizen({ at, network, name, learn: false, ...(secret === null ? {} : { secret }) })
+    return new Citizen({ at, network, name, deadlineMs, learn: false, ...(secret === null ? {} : { secret }) })
   }
 
   private async askAll(): Promise<void> {

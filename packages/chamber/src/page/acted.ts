@@ -83,7 +83,8 @@ export class ActedPage {
     if (file === undefined) return
     const recording = replayBook(await file.slice(0, BOOK_BYTES_MAX).text())
     if (recording === null) {
-      byId('settings').replaceChildren(
+      this.showSettings()
+      byId('settings').append(
         html('b', { role: 'alert' }, `${file.name} is not a messagebook: none of its lines can be read.`),
       )
       return
@@ -131,7 +132,7 @@ export class ActedPage {
     const isBeginning = step === 0 && source.kind === 'play' && source.play.kind === 'stage'
     const happens = isBeginning
       ? NOTHING_YET
-      : ((frame && explanation(frame, recording.sceneAt(step - 1))) ?? asSentence(line))
+      : ((frame && explanation(frame, recording.sceneAt(step - 1))) ?? frame?.happens ?? asSentence(line))
     const said = recording.captionAt(step)
     // A tour's caption lasts several steps, so each step gets its own explanation below it.
     const more = said === null || frame?.caption ? '' : happens

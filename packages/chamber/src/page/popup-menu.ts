@@ -42,4 +42,5 @@ export function showMenu(at: Element, lines: readonly string[], items: readonly 
   menu.style.left = `${Math.min(Math.max(6, left + width / 2 - offsetWidth / 2), innerWidth - offsetWidth - 6)}px`
   menu.style.top = `${below}px`
   menu.querySelector<HTMLElement>('input, button')?.focus()
+  menu.querySelector('input')?.select()
 }

@@ -1,5 +1,7 @@
+import { listed } from '../scene/labels.ts'
+import { asSentence } from '../scene/explain.ts'
 import { type BookLine, lineProse, type MessageLine, type NumberedDecree, parseLine, text } from '@paxon/archive'
-import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
+import { compareBallots, type Ballot, ballotText, legislatorText } from '@paxon/synod'
 import type { SceneEvent } from '../scene/events.ts'
 import { Recording } from '../scene/recording.ts'
 
@@ -37,6 +39,8 @@ class BookReplay {
    * the next is sent.
    */
   private onTheWay: number | null = null
+  /** The ballot of each priest that is drawn as a candidate or president. */
+  private readonly ballots = new Map<string, Ballot>()
 
   constructor(lines: readonly BookLine[]) {
     const names = lines.flatMap((line) => [
@@ -49,9 +53,31 @@ class BookReplay {
       const others =
         index > 0 ? [] : this.recording.priests.map((priest) => ({ type: 'entered', priest, passedTo: 0 }) as const)
       const own = line.type === 'Entered' ? entered(line) : line.type === 'Roll' ? [] : this.message(line)
-      const events = [...others, ...own]
-      this.recording.add({ events, lines: [lineProse(line)], caption: null, broken: null })
+      const events = [...others, ...own, ...this.resignations(own, line)]
+      this.recording.add({ events, lines: [lineProse(line)], happens: sentenceOf(line), caption: null, broken: null })
     }
+  }
+
+  /**
+   * One priest's trace seldom has the Failed of another. But a ballot is over once its priest has been refused or has
+   * promised a higher one, or once a higher one has a president.
+   */
+  private resignations(events: readonly SceneEvent[], line: BookLine): SceneEvent[] {
+    const { ballots } = this
+    const beaten = new Set<string>()
+    const beat = (priest: string, by: Ballot) => {
+      const own = ballots.get(priest)
+      if (own !== undefined && compareBallots(own, by) < 0) beaten.add(priest)
+    }
+    for (const event of events) {
+      if (event.type === 'stands' || event.type === 'presides') ballots.set(event.priest, event.ballot)
+      if (event.type === 'resigned' || event.type === 'entered') ballots.delete(event.priest)
+      if (event.type === 'promised' || event.type === 'voted') beat(event.priest, event.ballot)
+      if (event.type === 'presides') for (const priest of ballots.keys()) beat(priest, event.ballot)
+    }
+    if (line.type === 'Refused' || line.type === 'RefusedBeat') beat(legislatorText(line.to), line.promised)
+    for (const priest of beaten) ballots.delete(priest)
+    return [...beaten].map((priest) => ({ type: 'resigned', priest }))
   }
 
   private message(line: MessageLine): SceneEvent[] {
@@ -127,6 +153,13 @@ class BookReplay {
     }
     return events
   }
+}
+
+function sentenceOf(line: BookLine): string {
+  const me = asSentence(legislatorText(line.me))
+  if (line.type === 'Entered') return `${me} enters the chamber.`
+  if (line.type === 'Roll') return `From decree ${line.since} on, the roll has ${listed(line.roll.map(legislatorText))}.`
+  return `${me} notes its own ${line.type}.`
 }
 
 function entered(line: BookLine & { readonly type: 'Entered' }): SceneEvent[] {

@@ -74,6 +74,7 @@ function written(events: readonly SceneEvent[]): string | null {
   for (const event of events) {
     if (event.type === 'passed') return `${event.priest} writes that decree ${event.number} has passed.`
     if (event.type === 'voted') return `${event.priest} votes for decree ${event.from}.`
+    if (event.type === 'resigned') return `${event.priest} gives up its ballot.`
     if (event.type === 'promised') return `${event.priest} promises ballot ${ballotText(event.ballot)}.`
   }
   return null

@@ -8,6 +8,8 @@ export interface Frame {
   readonly events: readonly SceneEvent[]
   /** The step's transcript, as `parliament synod` prints it. */
   readonly lines: readonly string[]
+  /** A sentence about the step, for when its events explain nothing. */
+  readonly happens?: string
   /** The guided tour's caption. Null keeps the previous one, and an empty string clears it once the user intervenes. */
   readonly caption: string | null
   /** The concepts that a guided tour has introduced so far; by default all. */

@@ -1,4 +1,4 @@
-import { messageOf } from '@paxon/wire'
+import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 import { oneLine } from '../../live/value-texts.ts'
 import { breakable, button, byId, type Child, html } from '../elements.ts'
 
@@ -25,31 +25,16 @@ export function reopen(dialog: HTMLDialogElement): void {
 
 /** Tells the user that a write is under way. `close` is the dialog's button that would otherwise say "Cancel". */
 export function showUnderWay(status: HTMLElement, close: HTMLElement, isUnderWay: boolean): void {
-  status.textContent = isUnderWay
-    ? 'The write is under way. Closing does not stop it, and you will be told how it ends.'
-    : ''
+  status.textContent = isUnderWay ? UNDER_WAY : ''
   close.textContent = isUnderWay ? 'Close' : 'Cancel'
 }
 
-/** Closes a dialog after its write has succeeded. If the user has closed it already, says so in a new one. */
-export function closeAfterWrite(dialog: HTMLDialogElement, news: string): void {
-  if (dialog.open) return dialog.close()
-  const close = button('Close', () => told.close())
-  const told = openDialog(
-    'The write has passed',
-    html('p', { role: 'status' }, oneLine(news)),
-    html('p', { class: 'buttons' }, close),
-  )
-}
-
 /**
- * Asks for confirmation of a destructive action, with the focus on Cancel.
+ * Asks for confirmation of a destructive action, with the focus on Cancel. `what` names the write while it is under way.
  * @param act resolves with a failure message, or null on success
  */
 export function askFirst(
-  title: string,
-  why: string,
-  label: string,
+  { title, why, label, what }: Readonly<Record<'title' | 'why' | 'label' | 'what', string>>,
   act: () => Promise<string | null>,
   ...details: readonly Child[]
 ): void {
@@ -69,8 +54,8 @@ export function askFirst(
     yes.disabled = true
     answer.textContent = ''
     showUnderWay(status, no, true)
-    const failure = await act().catch(messageOf)
-    if (failure === null) return closeAfterWrite(dialog, `You had confirmed "${title}": ${why}`)
+    const failure = await sendWrite(what, act)
+    if (failure === null) return dialog.close()
     showUnderWay(status, no, false)
     reopen(dialog)
     answer.textContent = oneLine(failure)

@@ -1,10 +1,11 @@
+import { sendWrite } from './pending-writes.ts'
 import type { Got } from '@paxon/citizen'
-import { withoutControls } from '@paxon/law'
+import { KEY_TTL_MS_MAX, withoutControls } from '@paxon/law'
 import { messageOf, timeText } from '@paxon/wire'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.ts'
 import { mayWrite, type Viewer } from '../../live/team.ts'
 import { button, html } from '../elements.ts'
-import { askFirst, closeAfterWrite, openDialog, reopen, showUnderWay } from './dialog.ts'
+import { askFirst, openDialog, reopen, showUnderWay } from './dialog.ts'
 import { showKeyPast } from './past.ts'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
@@ -29,7 +30,7 @@ class Editor {
   private lineEnd = '\n'
   private readonly name = html('input', { required: true, autocomplete: 'off' })
   private readonly value = html('textarea', { rows: 7, spellcheck: 'false' })
-  private readonly ttl = html('input', { type: 'number', min: 0.001, step: 'any', placeholder: 'for ever' })
+  private readonly ttl = html('input', { type: 'number', min: 0.001, max: KEY_TTL_MS_MAX / 1_000, step: 'any', placeholder: 'for ever' })
   private readonly keepsLease = html('input', { type: 'checkbox', checked: true })
   private readonly leaseChoice = html('label', { class: 'choice' }, this.keepsLease, 'Keep the lease')
   private readonly facts = html('p', { class: 'why', 'aria-live': 'polite' })
@@ -97,14 +98,20 @@ class Editor {
     const ttlMs = this.ttl.value === '' ? undefined : Math.round(1_000 * Number(this.ttl.value))
     const basis = this.keepsLease.checked ? this.basis : { version: this.basis.version }
     this.showSaving(true)
-    try {
-      const decree = await changeKey(this.viewer.citizen, key, basis, value, ttlMs)
-      if (decree !== null) return closeAfterWrite(this.dialog, `${key} is saved, as version ${decree}.`)
-      if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
-      else this.showConflict(await this.viewer.citizen.get(key))
-    } catch (error) {
-      this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : messageOf(error)
-    }
+    let conflict: Got | undefined
+    const failure = await sendWrite(`Saving ${key}`, async () => {
+      const { writer, citizen } = this.viewer
+      const decree = await changeKey(writer, key, basis, value, ttlMs).catch((error) => {
+        throw error.code === 'LEASE_ENDED' ? new Error(FOREIGN_LEASE) : error
+      })
+      if (decree !== null) return null
+      if (this.key === null) return 'Nothing was written: this key exists already.'
+      conflict = await citizen.get(key).catch(() => undefined)
+      return 'Nothing was written: somebody has changed this key meanwhile.'
+    })
+    if (failure === null) return this.dialog.close()
+    if (conflict === undefined) this.answer.textContent = failure
+    else this.showConflict(conflict)
     this.showSaving(false)
     reopen(this.dialog)
     this.answer.focus()
@@ -138,8 +145,8 @@ class Editor {
   }
 
   private askDelete(key: string): void {
-    askFirst('Delete this key?', key, 'Delete', async () => {
-      if ((await changeKey(this.viewer.citizen, key, this.basis, null)) === null)
+    askFirst({ title: 'Delete this key?', why: key, label: 'Delete', what: `Deleting ${key}` }, async () => {
+      if ((await changeKey(this.viewer.writer, key, this.basis, null)) === null)
         return 'Nothing was deleted: somebody has changed this key meanwhile. Open it again.'
       this.dialog.close()
       return null

@@ -1,3 +1,4 @@
+import { hasPendingWrite, sendWrite, watchWrites } from './pending-writes.ts'
 import { systemClock } from '@paxon/messenger'
 import { messageOf } from '@paxon/wire'
 import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../live/banner.ts'
@@ -98,6 +99,8 @@ class LivePage {
   start(): void {
     const { access, facts } = this
     window.addEventListener('hashchange', () => {
+      // A dialog belongs to the place at which it was opened.
+      for (const dialog of document.querySelectorAll('dialog')) dialog.close()
       const { token, secret } = access.takeFromAddress()
       // A new token means that the console was restarted on the same port.
       if (facts.isRelayed && token !== null) location.reload()
@@ -111,6 +114,7 @@ class LivePage {
         access.keep({ secret })
         this.open()
       })
+    watchWrites()
     byId('tour-links').hidden = facts.isRelayed === true
     void this.followGod()
     byId('drawing').append(this.drawing.element)
@@ -146,7 +150,7 @@ class LivePage {
     const told = await this.askGod()
     const isOld = this.follower?.isReplaced || isOutdated(this.facts, told, this.follower?.priests ?? [])
     const isEditing = document.querySelector('dialog') !== null
-    if (isOld && !isEditing) return location.reload()
+    if (isOld && !isEditing && !hasPendingWrite()) return location.reload()
     setTimeout(() => whenSeen().then(() => this.followGod()), FACTS_MS)
   }
 
@@ -304,7 +308,6 @@ class LivePage {
   }
 
   private showWriting(follower: Follower): void {
-    const { citizen } = follower
     const key = html('input', { name: 'key', required: true, placeholder: 'key', 'aria-label': 'Key' })
     const value = html('input', { name: 'value', placeholder: 'value', 'aria-label': 'Value' })
     const answer = html('output', {})
@@ -317,17 +320,18 @@ class LivePage {
      */
     let own: (Basis & { readonly key: string }) | null = null
     const write = async (name: string, text: string) => {
-      const version = await changeKey(citizen, name, own?.key === name ? own : { version: null }, text)
+      const basis = own?.key === name ? own : { version: null }
+      const version = await changeKey(follower.writer, name, basis, text)
       own = version === null ? null : { key: name, version }
-      if (version !== null) return `decree ${version}`
-      await editKey(follower, name, 'linearizable', text)
-      return ''
+      if (version !== null) return null
+      void editKey(follower, name, 'linearizable', text)
+      return 'Nothing was written: this key exists already, or has changed.'
     }
     form.onsubmit = async (event) => {
       event.preventDefault()
       submit.disabled = true
       answer.value = '…'
-      answer.value = await write(key.value, value.value).catch(messageOf)
+      answer.value = (await sendWrite(`Saving ${key.value}`, () => write(key.value, value.value))) ?? `decree ${own?.version}`
       submit.disabled = false
     }
   }

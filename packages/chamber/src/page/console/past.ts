@@ -129,7 +129,7 @@ function deletedFolder(viewer: Viewer, within: string, deletion: Deletion, { rel
     keys.addEventListener('close', () => reload())
   }
   const burst = { from: decrees[0] ?? 0, to: deletion.decree }
-  const undo = () => showUndo(viewer.citizen, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
+  const undo = () => showUndo(viewer, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
   const name = button(oneLine(title), showKeys, { class: 'link folder' })
   if (deletion.isCut) return [html('div', { class: 'head' }, name), causeOf(deletion), remark(TOO_MANY)]
   return [
@@ -143,7 +143,7 @@ function undoButton(viewer: Viewer, what: Watched, past: Past, place: number, on
   const [latest = 0, decree = 0] = [past.changes[0]?.decree, past.changes[place]?.decree]
   const open = () => {
     const burst = what.key === undefined ? burstAround(past, place) : { from: decree, to: decree }
-    showUndo(viewer.citizen, { what, decrees: [decree], latest, burst, onWritten })
+    showUndo(viewer, { what, decrees: [decree], latest, burst, onWritten })
   }
   return button('Undo…', open, { title: `all that decree ${decree} has changed here` })
 }
@@ -152,12 +152,12 @@ function askPutBack(viewer: Viewer, key: string, now: Got, value: string, onEnd:
   const keeps = now.lease || now.ttlMs !== undefined ? ' It keeps its present lease or time to live.' : ''
   const why = now.value === null ? `${key} does not exist now. ${PERMANENT}` : `${key} changes as shown.${keeps}`
   const write = async () => {
-    const decree = await changeKey(viewer.citizen, key, now, value).finally(onEnd)
+    const decree = await changeKey(viewer.writer, key, now, value).finally(onEnd)
     return decree === null
       ? 'Nothing was written: somebody has changed this key meanwhile. Cancel, and look again.'
       : null
   }
-  askFirst('Put this value back?', why, 'Put back', write, difference(now.value, value))
+  askFirst({ title: 'Put this value back?', why, label: 'Put back', what: `Putting back ${key}` }, write, difference(now.value, value))
 }
 
 const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLElement =>

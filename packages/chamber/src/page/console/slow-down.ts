@@ -1,3 +1,4 @@
+import { storage } from './pending-writes.ts'
 import { type Account, Citizen } from '@paxon/citizen'
 import { type ListedClient, messageOf } from '@paxon/wire'
 import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.ts'
@@ -10,6 +11,7 @@ import { hrefOf } from './route.ts'
 
 // The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
 
+const whatOf = ({ name }: Account): string => `Changing the limits of the account ${name}`
 const presentText = (limits: Limits): string => `It has ${limitsText(limits, 'a limit of ')} now`
 
 /**
@@ -22,15 +24,6 @@ const memoryKey = ({ parliament }: Follower, { name }: Account): string => `limi
 export function limitsBefore(follower: Follower, account: Account): Limits | null {
   const { set, before } = JSON.parse(storage()?.getItem(memoryKey(follower, account)) ?? '{}')
   return set?.rate === account.rate && set?.bandwidth === account.bandwidth ? before : null
-}
-
-/** Accessing `sessionStorage` throws if the browser blocks cookies. */
-function storage(): Storage | null {
-  try {
-    return sessionStorage
-  } catch {
-    return null
-  }
 }
 
 export function askToSlowClient(follower: Follower, client: ListedClient): void {
@@ -74,10 +67,11 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
     const before = limitsBefore(follower, account) ?? { rate: account.rate, bandwidth: account.bandwidth }
     return await replaceLimits(follower, account, limits, before)
   }
-  askFirst(
+  askFirst({
     title,
-    `${presentText(account)}. All its clients share the limits. Their writes beyond these wait, and fail at their deadline. Reads, and renewals of leases and locks, are not slowed.`,
-    'Set the limits',
+    why: `${presentText(account)}. All its clients share the limits. Their writes beyond these wait, and fail at their deadline. Reads, and renewals of leases and locks, are not slowed.`,
+    label: 'Set the limits',
+ what: whatOf(account) },
     set,
     html(
       'div',
@@ -91,14 +85,14 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
 
 export function askToLift(follower: Follower, account: Account): void {
   const why = `${presentText(account)}. This removes all of it, also a standing limit from before a flood. Its clients will write as fast as they can.`
-  askFirst(`Lift the limits of the account ${account.name}?`, why, 'Lift the limits', () =>
+  askFirst({ title: `Lift the limits of the account ${account.name}?`, why, label: 'Lift the limits', what: whatOf(account) }, () =>
     replaceLimits(follower, account, { rate: null, bandwidth: null }),
   )
 }
 
 export function askToPutBack(follower: Follower, account: Account, before: Limits): void {
   const why = `${presentText(account)}, and had ${limitsText(before)} before you slowed it.`
-  askFirst(`Put back the limits of the account ${account.name}?`, why, 'Put the limits back', () =>
+  askFirst({ title: `Put back the limits of the account ${account.name}?`, why, label: 'Put the limits back', what: whatOf(account) }, () =>
     replaceLimits(follower, account, before),
   )
 }
@@ -110,9 +104,11 @@ async function replaceLimits(
   limits: Limits,
   kept: Limits | null = null,
 ): Promise<null> {
-  await Citizen.accountLimits(follower.citizen).replace(account, limits)
-  storage()?.setItem(memoryKey(follower, account), JSON.stringify({ set: limits, before: kept }))
   const before = location.hash
+  await Citizen.accountLimits(follower.writer).replace(account, limits)
+  storage()?.setItem(memoryKey(follower, account), JSON.stringify({ set: limits, before: kept }))
+  // Do not take the user away from what they have turned to meanwhile.
+  if (location.hash !== before) return null
   location.assign(hrefOf({ view: 'clients', team: account.name }))
   // If the URL did not change, fire `hashchange` anyway, so that the tab rereads the accounts immediately.
   if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'))

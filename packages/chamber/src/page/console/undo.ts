@@ -1,5 +1,6 @@
+import type { Viewer } from '../../live/team.ts'
+import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 import {
-  type Citizen,
   LEFT_OUT,
   type Plan,
   type PlannedChange,
@@ -33,7 +34,7 @@ export interface UndoWish {
 }
 
 /** Shows the plan for undoing a range of decrees, and writes exactly that plan when the user confirms. */
-export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
+export function showUndo({ citizen, writer }: Viewer, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
   const [oldest = 0, newest = 0] = [given[0], given.at(-1)]
   const field = (value: number) => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value })
   const [from, to] = [field(oldest), field(newest)]
@@ -60,11 +61,13 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
     hint,
   )
   const confirm = button('Undo', () => void write(), { class: 'danger main' })
+  const status = html('p', { role: 'status' })
+  const keys = (what.key ?? what.prefix) || 'all keys'
   const dialog = new PagedDialog({
-    title: `Undo changes of ${(what.key ?? what.prefix) || 'all keys'}`,
+    title: `Undo changes of ${keys}`,
     label: 'plan',
     pageLabels: ['Previous', 'Next', 'Last'],
-    head: [span],
+    head: [span, status],
     buttons: [confirm],
   })
   /** The displayed undo plan, split into parts that are each written as one decree. */
@@ -92,19 +95,21 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
       // List skipped keys first, so that they are not overlooked on a later page.
       dialog.show([...made.leftOut, ...made.changes], itemOf, () => summaryOf(made, parts.length))
       confirm.disabled = parts.length === 0
-      return trouble
+      return trouble && `${trouble} This is the new plan.`
     })
   }
 
   async function write(): Promise<void> {
     confirm.disabled = span.disabled = true
     dialog.list.focus()
-    const trouble = await writePlan(citizen, parts).then(
+    status.textContent = UNDER_WAY
+    const trouble = await sendWrite(`Undoing changes of ${keys}`, () => writePlan(writer, parts).then(
       ({ changes, conflict }) =>
         conflict &&
-        `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}. This is the new plan.`,
-      (error) => `The undo has failed: ${messageOf(error)}`,
-    )
+        `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}.`,
+      (error) => `The undo ${error.outcome === 'unknown' ? 'may be incomplete' : 'has failed'}: ${messageOf(error)}`,
+    ))
+    status.textContent = ''
     onWritten(
       trouble === null ? `The undo has changed ${keysText(parts.flatMap(({ changes }) => changes).length)}.` : '',
     )
