@@ -19,6 +19,24 @@ test('a messagebook plays line by line, and skips what is no line', () => {
   ])
 })
 
+test.each([
+  ['a higher ballot has a president', { type: 'BeginBallot', from: 'gamma', to: 'alpha', quorum: [], decrees: [] }],
+  ['it is refused', { type: 'Refused', from: 'alpha', to: 'beta', of: 'NextBallot', promised: [3, 'gamma'] }],
+])('a candidate is drawn as one only until %s', (_, last) => {
+  const lines = [
+    { type: 'NextBallot', from: 'beta', to: 'alpha', ballot: [2, 'beta'], after: 0 },
+    { type: 'NextBallot', from: 'gamma', to: 'alpha', ballot: [3, 'gamma'], after: 0 },
+    { ballot: [3, 'gamma'], ...last },
+  ].map((line, at) => JSON.stringify({ v: 1, seq: 8 + at, at: 1, me: 'alpha', dir: 'received', ...line }))
+  const recording = replayBook(`${hostileBook()}${lines.join('\n')}`)
+  expect([recording.length, ...[9, 10].map((step) => recording.sceneAt(step).priests[1].role)]).toEqual([
+    11,
+    'stands',
+    'none',
+  ])
+  for (const { happens } of recording.frames) expect(happens).toMatch(/^[A-Z].* .*\.$/)
+})
+
 test('priests that come with a change of the roll are in the replay', () => {
   const roll = { v: 1, seq: 8, at: 1, me: 'alpha', dir: 'sent', type: 'Roll', since: 10, roll: ['alpha', 'delta'] }
   const recording = replayBook(`${hostileBook()}${JSON.stringify(roll)}\n`)

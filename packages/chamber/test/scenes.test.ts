@@ -337,7 +337,8 @@ test('the reason for an absence completes its event, and only another reason mak
   const history = new PageHistory()
   const gammaIs = (trouble: LivePriest['trouble']) => WELL.with(2, silent('gamma', { trouble }))
   const election = wholeParliament(answering(LEADERLESS, ['gamma']))
-  for (const [at, priests] of [WELL, election, gammaIs('frozen'), gammaIs('ended')].entries()) history.add(at, priests)
+  for (const [at, priests] of [WELL, election, gammaIs('frozen'), gammaIs('ended'), election].entries())
+    history.add(at, priests)
   expect(history.happenings.filter(({ kind }) => kind === 'absence')).toMatchObject([
     { at: 3, text: 'Gamma is absent: ended.' },
     { at: 1, text: 'Gamma is absent: frozen.' },

@@ -12,7 +12,7 @@ const DECREE_CHARS = 40
 const RUN_DECREES = 4
 
 /** Visible characters of any script, and the joiner within an emoji. U+FFFD stands for bytes that are not UTF-8. */
-const PRINTABLE = /^(?:(?!\uFFFD)[\p{L}\p{M}\p{N}\p{P}\p{S} ]|(?<=[\p{So}\p{Sk}\uFE0F])\u200D)*$/u
+const PRINTABLE = /^(?:(?!\uFFFD)[\p{L}\p{M}\p{N}\p{P}\p{S} ]|(?<=\p{S}|\uFE0F)\u200D)*$/u
 
 /** Formats a decree verbatim if it is a short printable text, otherwise as its length. */
 export function decreeText(decree: Decree): string {

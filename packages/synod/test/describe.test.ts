@@ -20,6 +20,10 @@ test('A decree is shown as text where it is short and printable', () => {
   expect(decreeText(decreeOf(''))).toBe('olive-day')
   expect(decreeText(decreeOf('put k v'))).toBe('put k v')
   expect(decreeText(decreeOf('x'.repeat(41)))).toBe('41 bytes')
+  for (const text of ['Markt 🫒 für 👨‍👩‍👧', 'αβ']) expect(decreeText(new TextEncoder().encode(text))).toBe(text)
+  for (const text of ['a\u202Eb', 'a\u200Db', 'a\u2028b'])
+    expect(decreeText(new TextEncoder().encode(text))).toBe('5 bytes')
+  expect(decreeText(Uint8Array.of(0x61, 0xff))).toBe('2 bytes')
   expect(decreeText(Uint8Array.of(1, 2))).toBe('2 bytes')
 })
 

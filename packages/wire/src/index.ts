@@ -46,6 +46,7 @@ export * from './god-messages.ts'
 export {
   DISK_WARN_BYTES,
   fullestPrefixes,
+  isFilledByLocks,
   lawTrouble,
   PROBLEM_SECTIONS,
   type Problem,

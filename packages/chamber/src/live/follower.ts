@@ -1,4 +1,4 @@
-import { DEADLINE_MS_MAX, askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
+import { askClients, Citizen, internals, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
 import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.ts'
@@ -117,7 +117,10 @@ export class Follower {
     const { priests } = options
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
-    this.writer = this.citizenOf(priests.map(({ url }) => url), DEADLINE_MS_MAX)
+    this.writer = this.citizenOf(
+      priests.map(({ url }) => url),
+      internals.DEADLINE_MS_MAX,
+    )
     this.priests = wholeParliament([...this.known.values()])
     this.citizens = new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])]))
     void this.askAll()

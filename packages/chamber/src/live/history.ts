@@ -121,6 +121,8 @@ export class PageHistory {
     if (!isNews) return
     const text = asSentence(happening.text)
     const last = this.happenings.find((one) => one.subject === subject)
+    // A priest that starts again has lost its reason before it answers.
+    if (last?.text.startsWith(`${text.slice(0, -1)}:`)) return
     // A reason that becomes known later, as in "Gamma is absent: ended.", completes the last event.
     if (last !== undefined && text.startsWith(`${last.text.slice(0, -1)}:`))
       this.happenings = this.happenings.map((one) => (one === last ? { ...one, text } : one))

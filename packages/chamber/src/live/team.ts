@@ -23,6 +23,8 @@ export const operates = (team: Team | null): boolean => team === null || team.ri
 /** The page's user. */
 export interface Viewer {
   readonly citizen: Citizen
+  /** The client for writes. Its calls outlast an outage, since a write that gives up has an unknown outcome. */
+  readonly writer: Citizen
   readonly team: Team | null
 }
 

@@ -1,8 +1,8 @@
-import { listed } from '../scene/labels.ts'
-import { asSentence } from '../scene/explain.ts'
 import { type BookLine, lineProse, type MessageLine, type NumberedDecree, parseLine, text } from '@paxon/archive'
-import { compareBallots, type Ballot, ballotText, legislatorText } from '@paxon/synod'
+import { type Ballot, ballotText, compareBallots, legislatorText } from '@paxon/synod'
 import type { SceneEvent } from '../scene/events.ts'
+import { asSentence } from '../scene/explain.ts'
+import { listed } from '../scene/labels.ts'
 import { Recording } from '../scene/recording.ts'
 
 /** Longer messagebooks (message traces) are truncated. */
@@ -158,7 +158,8 @@ class BookReplay {
 function sentenceOf(line: BookLine): string {
   const me = asSentence(legislatorText(line.me))
   if (line.type === 'Entered') return `${me} enters the chamber.`
-  if (line.type === 'Roll') return `From decree ${line.since} on, the roll has ${listed(line.roll.map(legislatorText))}.`
+  if (line.type === 'Roll')
+    return `From decree ${line.since} on, the roll has ${listed(line.roll.map(legislatorText))}.`
   return `${me} notes its own ${line.type}.`
 }
 

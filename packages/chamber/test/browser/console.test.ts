@@ -399,15 +399,16 @@ inWholeBrowser(
           await shows('dialog [role=status]', 'under way')
           await press('Close')
           await page.getByRole('dialog').waitFor({ state: 'detached' })
+          await shows('#pending', 'under way')
         } finally {
           cluster.thaw()
         }
       }
       await saveAndLeave('late')
-      await shows('dialog', `${key} is saved, as version`)
+      await shows('#pending', `Saving ${key}: It has passed.`)
       await expectUsable()
       expect((await citizen.get(key)).value).toBe('late')
-      await press('Close')
+      await press('Dismiss')
 
       await show(key)
       await shows('dialog .why', 'Version')
@@ -419,6 +420,134 @@ inWholeBrowser(
       await show('Overview')
       await shows('#happenings', 'at most an hour')
       await citizen.delete(key)
+    })
+
+    test('shows each kind of write on every view through a long outage, and says truly how it has ended', async () => {
+      const citizen = client()
+      await citizen.putAll(['saved', 'deleted', 'undone'].map((name) => [`slow/${name}`, 'old']))
+      await citizen.put('slow/undone', 'mistake')
+      await citizen.acquire('slow/lock', { ttlMs: 300_000 })
+      await citizen.accounts.add('slow', { write: ['slow/'], rate: 5 })
+      /** Each opens a tab of its own, and prepares a write. */
+      const writes = {
+        'Saving slow/saved': ['keys&key=slow/saved', 'Save', () => page.getByLabel('Value').last().fill('new')],
+        'Saving slow/created': ['keys&prefix=slow/created', 'Save', () => press('New key…')],
+        'Deleting slow/deleted': [
+          'keys&key=slow/deleted',
+          'Delete',
+          () => shows('dialog', 'Version').then(() => press('Delete…')),
+        ],
+        'Undoing changes of slow/undone': [
+          'keys&history=slow/undone',
+          'Undo',
+          async () => {
+            await shows('.past', 'mistake')
+            await press('Undo…')
+            await shows('.past', 'The undo changes')
+          },
+        ],
+        'Freeing slow/lock': [
+          'locks&prefix=slow/',
+          'Free',
+          () => page.getByRole('button', { name: 'Free slow/lock' }).click(),
+        ],
+        'Changing the limits of the account slow': ['clients&team=slow', 'Lift the limits', () => press('Lift… slow')],
+      }
+      const tabs = []
+      for (const [what, [place, label, prepare]] of Object.entries(writes)) {
+        page = await newPage()
+        page.setDefaultTimeout(DEADLINE_MS)
+        await page.goto(`${link}&view=${place}`)
+        if (place.includes('&key=')) await shows('dialog', 'Version')
+        await prepare()
+        tabs.push({ tab: page, what, label })
+      }
+      const inEach = async (act) => {
+        for (const { tab, what, label } of tabs) {
+          page = tab
+          await act(what, label)
+        }
+      }
+      const president = await cluster.president()
+      try {
+        for (const name of cluster.names) if (name !== president) await cluster.signal(name, 'SIGSTOP')
+        await inEach(async (what, label) => {
+          await press(label)
+          await page.evaluate("location.hash = 'view=machines'")
+          await shows('#pending', `${what}: It is under way`)
+          expect(await page.locator('dialog').count()).toBe(0)
+        })
+        await sleep(12_000)
+      } finally {
+        cluster.thaw()
+      }
+      await inEach((what) => shows('#pending', `${what}: It has passed.`))
+      const { entries } = await citizen.page({ prefix: 'slow/' })
+      expect(entries.map(({ key, value }) => `${key}=${value}`)).toEqual([
+        'slow/created=',
+        'slow/saved=new',
+        'slow/undone=old',
+      ])
+      expect((await citizen.lockStatus('slow/lock')).holders).toEqual([])
+      expect((await citizen.accounts.list()).accounts).toContainEqual(
+        expect.objectContaining({ name: 'slow', rate: null }),
+      )
+      await page.reload()
+      await shows('#pending', 'It has passed.')
+      await expectUsable()
+      await citizen.accounts.remove('slow')
+      await citizen.deletePrefix('slow/')
+    })
+
+    test('asks before a reload drops a write, and then says that it does not know the outcome', async () => {
+      await page.goto(`${link}&view=keys&prefix=dropped`)
+      await isHealthy()
+      await press('New key…')
+      const asked = []
+      page.on('dialog', (dialog) => asked.push(dialog.type()) && dialog.accept())
+      try {
+        for (const name of cluster.names) await cluster.signal(name, 'SIGSTOP')
+        await press('Save')
+        await page.reload()
+        await shows('#pending', /Saving dropped: .*may have passed/)
+      } finally {
+        cluster.thaw()
+      }
+      expect(asked).toEqual(['beforeunload'])
+    })
+
+    test('follows Back and Forward, a double click on a folder, and a quota that locks have filled', async () => {
+      const citizen = client()
+      const deep = Array.from({ length: 30 }, (_, at) => [`!/in/${at}`, ''] as const)
+      await citizen.putAll([[' ', 'blank'], ...deep])
+      await citizen.limitPrefix('full/', 1_000)
+      const held = await citizen.acquire('full/lock', { value: 'v'.repeat(300) })
+      await page.goto(link)
+      await show('Keys')
+      await page.getByRole('link', { name: /^"\s"$/ }).click()
+      await shows('dialog', 'Version')
+      await page.goBack()
+      await page.getByRole('dialog').waitFor({ state: 'detached' })
+      await page.goForward()
+      await shows('dialog', 'Version')
+      expect(await page.locator('dialog').count()).toBe(1)
+      await press('Cancel')
+      await citizen.delete(' ')
+      await shows('#keys tbody tr:first-child', '!/')
+      await page.getByRole('link', { name: '!/', exact: true }).click()
+      await page.getByRole('link', { name: '!/in/', exact: true }).dispatchEvent('click', { detail: 2 })
+      expect(await page.getByLabel('Prefix').first().inputValue()).toBe('!/')
+      await press('New key…')
+      await page.getByLabel('Time to live').fill('1e9')
+      expect(await page.getByLabel('Time to live').evaluate((field) => field.validity.rangeOverflow)).toBe(true)
+      await press('Cancel')
+      await show('Overview')
+      await shows('#store .bar', /full\/locks take \d+%/)
+      await page.locator('#store').getByRole('link', { name: 'full/' }).click()
+      await shows('#locks', 'full/lock')
+      await held?.release()
+      await citizen.limitPrefix('full/', null)
+      await citizen.deletePrefix('!/')
     })
 
     test('opens on the trouble before it, with values for the keyboard, the mouse and a finger', async () => {

@@ -392,11 +392,12 @@ export class LawExecutor {
   /**
    * Runs a read-only query on the current state.
    * @param asker the account or rights-file entry that asks; null for the parliament's main secret
+   * @param quietMs how long ago `time` last moved, which counts towards the age of a lock
    * @throws BrokenLawError if the law failed at an earlier decree
    */
-  inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
+  inquire(question: Uint8Array, asker: string | null = null, quietMs = 0): Answered | Unanswered {
     this.assertUnbroken()
-    return this.ask(question, this.lastNumber, asker)
+    return this.ask(question, this.lastNumber, asker, undefined, quietMs)
   }
 
   /** Serialises the whole state. Equal states give equal bytes. @throws BrokenLawError as {@link apply} does */
@@ -771,11 +772,17 @@ export class LawExecutor {
    * Runs a query. An exception does not mark the law as broken, or any citizen could stop all priests with one
    * question.
    */
-  private ask(question: Uint8Array, number: number, asker: string | null = null, time?: number): Answered | Unanswered {
+  private ask(
+    question: Uint8Array,
+    number: number,
+    asker: string | null = null,
+    time?: number,
+    quietMs = 0,
+  ): Answered | Unanswered {
     try {
       this.requireRevision(number)
       const answer =
-        this.builtIn?.query(question, this.lastTime, asker) ??
+        this.builtIn?.query(question, this.lastTime, asker, quietMs) ??
         this.defined?.query(question, time) ??
         this.law.query(this.copied(question))
       if (!isBytes(answer)) throw new TypeError('the result of query() is not a Uint8Array')

@@ -798,11 +798,17 @@ export class KeyValueLaw implements Law {
    * Answers a read-only question.
    * @param time the latest decree timestamp, in ms
    * @param asker as for {@link apply}
+   * @param quietMs how much time has gone by since `time`, which counts towards the age of a lock
    */
-  query(question: Uint8Array, time = 0, asker: string | null = null): Uint8Array {
+  query(question: Uint8Array, time = 0, asker: string | null = null, quietMs = 0): Uint8Array {
     const read = readQuestion(question, this.level)
     if (typeof read === 'string') return encodeJson({ refused: read })
-    return this.answerTo(read, time, asker, isAttachedForm(question))
+    return this.answerTo(
+      read,
+      'lock' in read || 'locks' in read ? time + quietMs : time,
+      asker,
+      isAttachedForm(question),
+    )
   }
 
   /** @internal Like {@link query}, but limits the answer to a list question to `room` bytes. */

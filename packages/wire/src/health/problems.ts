@@ -221,6 +221,9 @@ export const recordNotes = (store: PriestStatus['store']): string[] =>
 export const fullestPrefixes = (store: { readonly prefixes?: readonly QuotaUse[] | undefined } | undefined) =>
   (store?.prefixes ?? []).toSorted((a, b) => b.usedPercent - a.usedPercent)
 
+/** Whether the `usedPercent` of a quota is that of its locks, which have as much room as its keys. */
+export const isFilledByLocks = ({ usedBytes, lockBytes = 0 }: QuotaUse): boolean => lockBytes > usedBytes
+
 const PREFIXES_NAMED_MAX = 3
 
 /**
@@ -231,7 +234,10 @@ export function prefixNotes(store: PriestStatus['store']): string[] {
   const full = fullestPrefixes(store).filter(({ usedPercent }) => usedPercent >= STORE_WARN_PERCENT)
   const notes = full
     .slice(0, PREFIXES_NAMED_MAX)
-    .map(({ prefix, usedPercent }) => `the prefix "${showInvisible(prefix)}" is ${usedPercent}% full`)
+    .map(
+      (use) =>
+        `the prefix "${showInvisible(use.prefix)}" is ${use.usedPercent}% full${isFilledByLocks(use) ? ' of locks' : ''}`,
+    )
   const isCut = store?.morePrefixes !== undefined && full.length === store.prefixes?.length
   const more = `"parliament status" shows ${isCut ? 'at least ' : ''}${full.length - notes.length} more`
   return full.length > notes.length ? [...notes, more] : notes

@@ -1,6 +1,6 @@
-import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 import { oneLine } from '../../live/value-texts.ts'
 import { breakable, button, byId, type Child, html } from '../elements.ts'
+import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 
 /** Opens a modal dialog. Escape closes it and restores the focus. */
 export function openDialog(title: string, ...children: readonly Child[]): HTMLDialogElement {

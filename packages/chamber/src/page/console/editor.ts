@@ -1,4 +1,3 @@
-import { sendWrite } from './pending-writes.ts'
 import type { Got } from '@paxon/citizen'
 import { KEY_TTL_MS_MAX, withoutControls } from '@paxon/law'
 import { messageOf, timeText } from '@paxon/wire'
@@ -7,6 +6,7 @@ import { mayWrite, type Viewer } from '../../live/team.ts'
 import { button, html } from '../elements.ts'
 import { askFirst, openDialog, reopen, showUnderWay } from './dialog.ts'
 import { showKeyPast } from './past.ts'
+import { sendWrite } from './pending-writes.ts'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
 const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
@@ -30,7 +30,13 @@ class Editor {
   private lineEnd = '\n'
   private readonly name = html('input', { required: true, autocomplete: 'off' })
   private readonly value = html('textarea', { rows: 7, spellcheck: 'false' })
-  private readonly ttl = html('input', { type: 'number', min: 0.001, max: KEY_TTL_MS_MAX / 1_000, step: 'any', placeholder: 'for ever' })
+  private readonly ttl = html('input', {
+    type: 'number',
+    min: 0.001,
+    max: KEY_TTL_MS_MAX / 1_000,
+    step: 'any',
+    placeholder: 'for ever',
+  })
   private readonly keepsLease = html('input', { type: 'checkbox', checked: true })
   private readonly leaseChoice = html('label', { class: 'choice' }, this.keepsLease, 'Keep the lease')
   private readonly facts = html('p', { class: 'why', 'aria-live': 'polite' })

@@ -116,8 +116,8 @@ export class LocksView extends ListView<LockPage, number> {
         ? value || `Lease ${lease}`
         : `${value && `${value}, that is `}${keeperLabel(client)}${value && ','}`
     const why = `${who} holds ${name} with token ${token}. If it still runs, it gets no time to stop, and may go on working while the next one has the lock.`
-    askFirst('Free this lock?', why, 'Free', async () => {
-      const { freed } = await this.follower.citizen.freeLock(name, { token, lease })
+    askFirst({ title: 'Free this lock?', why, label: 'Free', what: `Freeing ${name}` }, async () => {
+      const { freed } = await this.follower.writer.freeLock(name, { token, lease })
       return freed > 0 ? null : 'Nothing was freed: this holder does not have the lock any more.'
     })
   }

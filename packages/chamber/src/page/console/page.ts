@@ -1,4 +1,3 @@
-import { hasPendingWrite, sendWrite, watchWrites } from './pending-writes.ts'
 import { systemClock } from '@paxon/messenger'
 import { messageOf } from '@paxon/wire'
 import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../live/banner.ts'
@@ -27,6 +26,7 @@ import { showHappenings, showStore } from './health.ts'
 import { HourPanel } from './hour-panel.ts'
 import { KeysView } from './keys-view.ts'
 import { LocksView } from './locks-view.ts'
+import { hasPendingWrite, sendWrite, watchWrites } from './pending-writes.ts'
 import { about, actionsFor } from './priest-actions.ts'
 import { showMachines, showPriests } from './priests.ts'
 import { hrefOf, routeNow } from './route.ts'
@@ -331,7 +331,8 @@ class LivePage {
       event.preventDefault()
       submit.disabled = true
       answer.value = '…'
-      answer.value = (await sendWrite(`Saving ${key.value}`, () => write(key.value, value.value))) ?? `decree ${own?.version}`
+      answer.value =
+        (await sendWrite(`Saving ${key.value}`, () => write(key.value, value.value))) ?? `decree ${own?.version}`
       submit.disabled = false
     }
   }

@@ -157,7 +157,11 @@ function askPutBack(viewer: Viewer, key: string, now: Got, value: string, onEnd:
       ? 'Nothing was written: somebody has changed this key meanwhile. Cancel, and look again.'
       : null
   }
-  askFirst({ title: 'Put this value back?', why, label: 'Put back', what: `Putting back ${key}` }, write, difference(now.value, value))
+  askFirst(
+    { title: 'Put this value back?', why, label: 'Put back', what: `Putting back ${key}` },
+    write,
+    difference(now.value, value),
+  )
 }
 
 const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLElement =>

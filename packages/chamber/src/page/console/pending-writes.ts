@@ -63,7 +63,9 @@ export async function sendWrite(what: string, write: () => Promise<string | null
 }
 
 function show(): void {
-  storage()?.setItem(MEMORY, JSON.stringify([...notices, ...[...underWay].filter((one) => !notices.has(one))]))
+  const kept = [...new Set([...notices, ...underWay])]
+  if (kept.length === 0) storage()?.removeItem(MEMORY)
+  else storage()?.setItem(MEMORY, JSON.stringify(kept))
   const lines = [...notices].map((notice) => {
     const dismiss = () => {
       notices.delete(notice)
@@ -72,7 +74,13 @@ function show(): void {
     }
     const { what, ending } = notice
     const said = oneLine(ending ?? 'It is under way, and waits for an answer of the priests.')
-    return html('p', {}, html('b', {}, `${oneLine(what)}:`), ` ${said} `, ending === null ? '' : button('Dismiss', dismiss))
+    return html(
+      'p',
+      {},
+      html('b', {}, `${oneLine(what)}:`),
+      ` ${said} `,
+      ending === null ? '' : button('Dismiss', dismiss),
+    )
   })
   byId('pending').replaceChildren(...lines)
 }

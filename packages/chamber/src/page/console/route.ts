@@ -35,7 +35,11 @@ export const noteRoute = (place: Route): void => history.replaceState(history.st
 
 /** @param act runs on a plain click instead of navigation. Clicks with modifier keys are left to the browser. */
 export function link(place: Route, label: string, style = 'link', act?: () => void): HTMLAnchorElement {
-  const element = html('a', { href: hrefOf(place), class: style }, ...breakable(label.trim() === '' ? `"${label.replaceAll(' ', '\u00a0')}"` : label))
+  const element = html(
+    'a',
+    { href: hrefOf(place), class: style },
+    ...breakable(label.trim() === '' ? `"${label.replaceAll(' ', '\u00a0')}"` : label),
+  )
   element.onclick = (event) => {
     // The second click of a double click would hit the link that has taken the place of the first.
     if (event.detail > 1) return event.preventDefault()

@@ -1,4 +1,3 @@
-import { storage } from './pending-writes.ts'
 import { type Account, Citizen } from '@paxon/citizen'
 import { type ListedClient, messageOf } from '@paxon/wire'
 import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.ts'
@@ -7,6 +6,7 @@ import { circumstancesOf } from '../../live/use-reading.ts'
 import { oneLine } from '../../live/value-texts.ts'
 import { button, html, remark } from '../elements.ts'
 import { askFirst, openDialog } from './dialog.ts'
+import { storage } from './pending-writes.ts'
 import { hrefOf } from './route.ts'
 
 // The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
@@ -67,11 +67,13 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
     const before = limitsBefore(follower, account) ?? { rate: account.rate, bandwidth: account.bandwidth }
     return await replaceLimits(follower, account, limits, before)
   }
-  askFirst({
-    title,
-    why: `${presentText(account)}. All its clients share the limits. Their writes beyond these wait, and fail at their deadline. Reads, and renewals of leases and locks, are not slowed.`,
-    label: 'Set the limits',
- what: whatOf(account) },
+  askFirst(
+    {
+      title,
+      why: `${presentText(account)}. All its clients share the limits. Their writes beyond these wait, and fail at their deadline. Reads, and renewals of leases and locks, are not slowed.`,
+      label: 'Set the limits',
+      what: whatOf(account),
+    },
     set,
     html(
       'div',
@@ -85,15 +87,22 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
 
 export function askToLift(follower: Follower, account: Account): void {
   const why = `${presentText(account)}. This removes all of it, also a standing limit from before a flood. Its clients will write as fast as they can.`
-  askFirst({ title: `Lift the limits of the account ${account.name}?`, why, label: 'Lift the limits', what: whatOf(account) }, () =>
-    replaceLimits(follower, account, { rate: null, bandwidth: null }),
+  askFirst(
+    { title: `Lift the limits of the account ${account.name}?`, why, label: 'Lift the limits', what: whatOf(account) },
+    () => replaceLimits(follower, account, { rate: null, bandwidth: null }),
   )
 }
 
 export function askToPutBack(follower: Follower, account: Account, before: Limits): void {
   const why = `${presentText(account)}, and had ${limitsText(before)} before you slowed it.`
-  askFirst({ title: `Put back the limits of the account ${account.name}?`, why, label: 'Put the limits back', what: whatOf(account) }, () =>
-    replaceLimits(follower, account, before),
+  askFirst(
+    {
+      title: `Put back the limits of the account ${account.name}?`,
+      why,
+      label: 'Put the limits back',
+      what: whatOf(account),
+    },
+    () => replaceLimits(follower, account, before),
   )
 }
 

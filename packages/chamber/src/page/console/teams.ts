@@ -1,4 +1,11 @@
-import { type ClientCounts, fullestPrefixes, type RecordBudget, STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
+import {
+  type ClientCounts,
+  fullestPrefixes,
+  isFilledByLocks,
+  type RecordBudget,
+  STORE_WARN_PERCENT,
+  sizeText,
+} from '@paxon/wire'
 import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.ts'
 import type { Follower } from '../../live/follower.ts'
 import { storeOf } from '../../live/history.ts'
@@ -29,8 +36,10 @@ function bar(name: Child, text: string, share: number, isTight: boolean): HTMLEl
 
 export function quotaBar(quota: Quota): HTMLElement {
   const { prefix, usedPercent, limitBytes } = quota
-  const name = link({ view: 'keys', prefix }, oneLine(prefix))
-  return bar(name, `${usedPercent}% of its quota of ${sizeText(limitBytes)}`, usedPercent / 100, isTight(quota))
+  const isOfLocks = isFilledByLocks(quota)
+  const name = link({ view: isOfLocks ? 'locks' : 'keys', prefix }, oneLine(prefix))
+  const text = `${isOfLocks ? 'locks take ' : ''}${usedPercent}% of its quota of ${sizeText(limitBytes)}`
+  return bar(name, text, usedPercent / 100, isTight(quota))
 }
 
 export function recordsBar({ of, usedBytes, limitBytes, usedPercent }: RecordBudget): HTMLElement {
@@ -60,7 +69,7 @@ const TEAMS_SHOWN = 12
 
 const SLOWED = 'After a short burst, writes beyond the limit wait, and fail at their deadline.'
 const FULL =
-  'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
+  'A write or a lock is refused if it does not fit into the rest of a quota. The team can delete keys or free locks, or an operator can raise the quota.'
 
 /**
  * Renders the panel of rate limits and quotas. For an operator, it lists the accounts that have reached theirs,

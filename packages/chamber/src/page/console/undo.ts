@@ -1,5 +1,3 @@
-import type { Viewer } from '../../live/team.ts'
-import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 import {
   LEFT_OUT,
   type Plan,
@@ -12,11 +10,13 @@ import {
   writePlan,
 } from '@paxon/citizen'
 import { messageOf } from '@paxon/wire'
+import type { Viewer } from '../../live/team.ts'
 import { countText, oneLine } from '../../live/value-texts.ts'
 import { button, type Child, html, remark } from '../elements.ts'
 import { reopen } from './dialog.ts'
 import { difference } from './difference.ts'
 import { PagedDialog } from './paged-dialog.ts'
+import { sendWrite, UNDER_WAY } from './pending-writes.ts'
 
 export interface UndoWish {
   readonly what: Watched
@@ -34,7 +34,10 @@ export interface UndoWish {
 }
 
 /** Shows the plan for undoing a range of decrees, and writes exactly that plan when the user confirms. */
-export function showUndo({ citizen, writer }: Viewer, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
+export function showUndo(
+  { citizen, writer }: Viewer,
+  { what, decrees: given, latest, burst, onWritten }: UndoWish,
+): void {
   const [oldest = 0, newest = 0] = [given[0], given.at(-1)]
   const field = (value: number) => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value })
   const [from, to] = [field(oldest), field(newest)]
@@ -103,12 +106,14 @@ export function showUndo({ citizen, writer }: Viewer, { what, decrees: given, la
     confirm.disabled = span.disabled = true
     dialog.list.focus()
     status.textContent = UNDER_WAY
-    const trouble = await sendWrite(`Undoing changes of ${keys}`, () => writePlan(writer, parts).then(
-      ({ changes, conflict }) =>
-        conflict &&
-        `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}.`,
-      (error) => `The undo ${error.outcome === 'unknown' ? 'may be incomplete' : 'has failed'}: ${messageOf(error)}`,
-    ))
+    const trouble = await sendWrite(`Undoing changes of ${keys}`, () =>
+      writePlan(writer, parts).then(
+        ({ changes, conflict }) =>
+          conflict &&
+          `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}.`,
+        (error) => `The undo ${error.outcome === 'unknown' ? 'may be incomplete' : 'has failed'}: ${messageOf(error)}`,
+      ),
+    )
     status.textContent = ''
     onWritten(
       trouble === null ? `The undo has changed ${keysText(parts.flatMap(({ changes }) => changes).length)}.` : '',
