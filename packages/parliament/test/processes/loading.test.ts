@@ -38,7 +38,9 @@ async function loadedBy(
   await run('--require', './list.cjs', ...words)
   const urls = readFileSync(join(folder, 'modules.txt'), 'utf8').match(/^file:.*/gm) ?? []
   const files = urls.map((url) => relative(ROOT, fileURLToPath(url))).filter((path) => !path.endsWith('list.cjs'))
-  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=^\/\/ )\S+\.[jt]s$/gm) ?? [])
+  const sources = files.flatMap(
+    (path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=^\/\/ )\S+\.[jt]s$/gm) ?? [],
+  )
   const names = sources.filter((path) => !path.includes(':')).map((path) => path.split('/')[1] ?? '')
   expect(files.filter((path) => !/^(bin|dist|node_modules\/ws)\//.test(path))).toEqual([])
   return { files, sources, packages: [...new Set(names)].sort() }
