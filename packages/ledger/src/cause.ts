@@ -27,7 +27,7 @@ function operationIn(body: Uint8Array, level?: number): string {
   const operation = readOperation(body, level)
   // A subclass of the store may have operations of its own.
   if (typeof operation === 'string') return 'other'
-  if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
+  if (!('then' in operation)) return operation.op === 'end' || operation.op === 'abandon' ? 'leaseEnd' : operation.op
   // A client may send an update as a transaction, to depend on its own previous write (`after`) or to keep the key's
   // lease. Report that as `cas`, like any other update.
   if (isUpdate(operation)) return 'cas'

@@ -1,6 +1,6 @@
 import type { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
-import { KeyValueLaw, leaseBody } from '@paxon/law'
+import { abandonBody, acquireBody, KeyValueLaw, leaseBody } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
 import { collect } from '../../../../testing/citizen/past-states.ts'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
@@ -160,6 +160,18 @@ test('a change has its entry of the rights and the date of its own president; id
   await island.pass(3_000)
   expect(follower.status.passed).toBe(passed)
   island.closeCitizens()
+})
+
+test('a key whose lease is abandoned is deleted by the end of a lease', async () => {
+  const island = await Island.founded(...ALL)
+  const citizen = citizenOf(island, ALL)
+  const request = { lock: 'l', ttl: 60_000, permits: 1, value: '', wait: true, shared: false, handle: 7 }
+  const { decree: lease } = await settled(island, citizen.propose(acquireBody(request)))
+  await settled(island, citizen.put('k', '', { lease }))
+  await settled(island, citizen.propose(abandonBody(7)))
+  await island.pass(2_500)
+  expect(changesIn(storeOf(island.follower)).map(({ operation }) => operation)).toEqual(['put', 'leaseEnd'])
+  citizen.close()
 })
 
 test('if the calendar is before 1970, a write passes without a date', async () => {
