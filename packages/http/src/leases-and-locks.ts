@@ -196,6 +196,9 @@ class LockAttempt extends LeaseAttempt<internals.Wish> {
     const { name, op, permits, value } = this.wish
     request.signal.throwIfAborted()
     const body = (op === 'share' ? shareBody : lockBody)(name, { lease, permits, value, wait: this.waitsMs > 0 })
+    // A rate limit can delay the write for longer than the TTL. If the lease ends anyway, the law refuses the write.
+    const over = new AbortController()
+    this.keepAlive(over.signal, () => this.renewPatiently(over.signal)).catch(() => {})
     try {
       const { token, waiting } = await this.write(body, (got) => internals.decode(readLockAnswer, got.body, 'unknown'))
       // With a key, another attempt's request for the lock may still be in flight, which only a withdrawal rules out.
@@ -204,28 +207,38 @@ class LockAttempt extends LeaseAttempt<internals.Wish> {
     } catch (error) {
       this.mayHavePlace = hadPlace || !(error instanceof ParliamentError) || error.outcome === 'unknown'
       throw error
+    } finally {
+      over.abort()
     }
+  }
+
+  /** Calls `renew` whenever a renewal is due, until `signal` aborts. */
+  private async keepAlive(signal: AbortSignal, renew: () => Promise<unknown>): Promise<void> {
+    const { clock } = this.parts
+    while (!signal.aborted) {
+      await internals.pause(clock, Math.max(0, this.renewedAt + RENEWED_AFTER * this.wish.ttlMs - clock.now()), signal)
+      if (!signal.aborted) await renew()
+    }
+  }
+
+  /** Like {@link renew}, but fails in an outage only when that has lasted about as long as the lease. */
+  private renewPatiently(signal: AbortSignal): Promise<number | undefined> {
+    const { limits, ttlMs } = this.wish
+    const deadlineMs = Math.max(this.parts.calls.deadlineMs(limits.deadlineMs), (3 / 5) * ttlMs)
+    return this.renew({ signal, deadlineMs: Math.min(deadlineMs, internals.DEADLINE_MS_MAX) })
   }
 
   /** Keeps the lease alive until it gets the lock. @returns the token */
   private async wait(): Promise<number> {
-    const { clock, calls, watches } = this.parts
+    const { clock, watches } = this.parts
     const { request, wish, waitsMs } = this
     if (waitsMs <= 0) throw this.lockedError()
     const { promise: granted, resolve, reject } = Promise.withResolvers<number>()
     const over = new AbortController()
     const { signal } = over
     const renew = async () => {
-      // An outage ends the request only when it has lasted about as long as the lease.
-      const deadlineMs = Math.max(calls.deadlineMs(wish.limits.deadlineMs), (3 / 5) * wish.ttlMs)
-      const token = await this.renew({ signal, deadlineMs: Math.min(deadlineMs, internals.DEADLINE_MS_MAX) })
+      const token = await this.renewPatiently(signal)
       if (token !== undefined) resolve(token)
-    }
-    const keepAlive = async () => {
-      while (!signal.aborted) {
-        await internals.pause(clock, Math.max(0, this.renewedAt + RENEWED_AFTER * wish.ttlMs - clock.now()), signal)
-        if (!signal.aborted) await renew()
-      }
     }
     const follow = async () => {
       const events = watches.watchPlace(wish.name, this.lease, { signal, deadlineMs: internals.DEADLINE_MS_MAX })
@@ -238,7 +251,7 @@ class LockAttempt extends LeaseAttempt<internals.Wish> {
     }
     const endings = [internals.whenAborted(request.signal, () => reject(request.signal.reason)), () => over.abort()]
     if (Number.isFinite(waitsMs)) endings.push(clock.after(waitsMs, () => reject(this.lockedError())))
-    keepAlive().catch(reject)
+    this.keepAlive(signal, renew).catch(reject)
     // If the watch fails, the renewals still report the grant, only later.
     follow().catch(() => {})
     try {

@@ -13,16 +13,17 @@ const many = <T>(length: number, make: (i: number) => T) => Array.from({ length 
 const repliesTo = (sent: { reply: Promise<Reply> }[]) =>
   settled(island, Promise.all(sent.map(({ reply }) => reply)), 60_000)
 
-async function limitedTo(limits: AccountSettings) {
+async function limitedTo(limits: AccountSettings, holdLevel?: number) {
   const doors = new MemoryDoors()
-  island = await RightsIsland.with({}, () => ({ http: doors.http }))
+  island = await RightsIsland.with({}, () => ({ http: doors.http, holdLevel }))
   const admin = island.as('shared', island.president)
   const { secret } = await settled(island, admin.accounts.add('visits', { write: ['visits/'], ...limits }))
   await island.pass(300)
   const [door, president] = [island.follower.name, island.president.name]
   island.delayMs = (from, to) => (from === president && to === door ? 40 : 0)
   const headers = { authorization: `Bearer ${httpToken(secret)}` }
-  const post = (route: string, given: object) => doors.send(door, `POST /v1/${route}`, given, headers)
+  const post = (route: string, given: object, more = {}) =>
+    doors.send(door, `POST /v1/${route}`, given, { ...headers, ...more })
   const count = (more = {}) => post('increment', { key: 'visits/n', ...more })
   const claim = () => doors.send(door, 'PUT /v1/keys/visits/n', '0', { ...headers, 'if-none-match': '*' })
   return { post, count, claim, stored: async () => Number((await settled(island, admin.get('visits/n'))).value) }
@@ -129,4 +130,23 @@ test('a write whose answer was lost counts once, although the limit refuses its 
   const others = many(5, () => count({ deadlineMs: 30_000 }))
   const replies = await repliesTo([sent, ...others])
   expect(replies.map(({ json }) => json.value).sort()).toEqual([2, 3, 4, 5, 6, 7])
+})
+
+test.each([10, 11])('a lease stays alive while the limit delays its request for the lock (level %i)', async (level) => {
+  const { post, count } = await limitedTo({ rate: 2 }, level)
+  const lock = (more = {}) => post('lock', { name: 'visits/l', ttlMs: 3_000, ...more }, { 'idempotency-key': 'k' })
+  const [held] = await repliesTo([post('lock', { name: 'visits/l', ttlMs: 60_000 })])
+  await island.pass(2_000)
+  // At level 11 only a repeat needs a second decree.
+  const first = level === 11 ? lock() : null
+  await island.pass(300)
+  first?.hangUp()
+  many(3, () => count())
+  await island.pass(200)
+  const waiter = lock()
+  await island.pass(10)
+  await repliesTo(many(12, () => count()))
+  await island.pass(1_000)
+  await repliesTo([post('end', { lease: held.json.lease })])
+  expect(await repliesTo([waiter])).toMatchObject([{ status: 200 }])
 })
