@@ -195,6 +195,11 @@ export const ANSWERS = [
     test: ['packages/http/test/lock-requests.heavy.test.ts', 'stuck on its way gets no lock after a 409'],
   },
   {
+    name: 'closed-attempt-acquires',
+    edit: ['packages/http/src/door.ts', 'if (exchange.connection.hasEnded) request.callerGone()', ''],
+    test: ['packages/http/test/lock-requests.heavy.test.ts', 'with the end of its connection behind it'],
+  },
+  {
     name: 'shared-records-changed',
     edit: ['packages/law/src/key-value/packed-records.ts', 'if (chunk.isShared) Object', 'if (false) Object'],
     test: ['packages/law/test/key-value/packed-records.test.ts', 'a frozen list stays as it was'],

@@ -179,6 +179,12 @@ export class Door implements HttpDoor {
     const { record } = request.caller
     countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
     await this.endOfTurn()
+    // A delayed attempt can arrive together with the end of its connection, after its repeat's 409. That end is read in
+    // the next iteration, and must be known before the attempt's first decree, which may already grant the lock.
+    if (idempotencyKey !== null && route.id === 'lock') {
+      await this.endOfTurn()
+      if (exchange.connection.hasEnded) request.callerGone()
+    }
     if (this.onFinished !== null) throw this.leavingError()
     // The request may have lain in a socket for longer than the record of its repeat has lasted.
     if (idempotencyKey !== null && this.host.hasJustWoken?.())

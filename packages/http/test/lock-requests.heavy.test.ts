@@ -1,7 +1,7 @@
 import { httpToken, MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { RightsIsland, secretOf } from '../../../testing/citizen/rights-island.ts'
-import { refused } from '../../../testing/http/http-island.ts'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.ts'
 import { MemoryDoors } from '../../../testing/http/memory-doors.ts'
 import { Island } from '../../../testing/priest/island.ts'
 
@@ -91,6 +91,24 @@ describe.each([10, 11])('at level %i', (level) => {
     // The stuck attempt has arrived, and begun a lease.
     expect(president.status.store?.usedBytes).toBeGreaterThan(used)
     expect(await state()).toEqual({ holders: [], waiting: [] })
+  })
+
+  test('an attempt that arrives after a 409, with the end of its connection behind it, gets no lock', async () => {
+    const island = await HttpIsland.start({ priest: { holdLevel: level } })
+    try {
+      const ada = island.citizen()
+      const held = await ada.acquire('l')
+      const late = await island.raw()
+      const headers = { 'idempotency-key': 'k' }
+      expect((await island.post('lock', { name: 'l', waitMs: 0 }, { headers })).status).toBe(409)
+      await held.release()
+      late.socket.end(`${head('POST /v1/lock', 'idempotency-key: k', 'content-length: 12')}{"name":"l"}`)
+      await late.closed()
+      await island.call('put', { key: 'later', value: '' })
+      expect((await ada.lockStatus('l')).holders).toEqual([])
+    } finally {
+      await island.stop()
+    }
   })
 
   test('a request without a key asks anew when it has lost its lease while waiting', async () => {

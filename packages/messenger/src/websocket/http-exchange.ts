@@ -72,6 +72,9 @@ function connectionOver(socket: Socket, onKept: (socket: Socket) => void): HttpC
       if (socket.destroyed) return 0
       return waitingAt(socket).reduce((bytes, response) => bytes + response.writableLength, socket.writableLength)
     },
+    get hasEnded() {
+      return socket.readableEnded
+    },
     keep() {
       // Nothing is sent while a long request waits, so only TCP keep-alive can detect that the client's machine is
       // gone.
