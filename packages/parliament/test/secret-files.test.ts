@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
 import { temporaryFolder } from '../../../testing/folder.ts'
@@ -150,6 +150,16 @@ describe('a file that is gone', () => {
     await again()
     await again()
     expect((await again()).secrets).toEqual({ ...AT_START, ...changed })
+  })
+
+  test('an accepted secret, although a link to it is left in the folder', async () => {
+    renameSync(path('accepted/old'), path('old'))
+    symlinkSync(path('old'), path('accepted/old'))
+    const again = await followed()
+    rmSync(path('old'))
+    await again()
+    expect((await again()).secrets).toEqual(AT_START)
+    expect((await again()).secrets).toEqual({ ...AT_START, acceptSecrets: [] })
   })
 
   test('a secret in place of its file is not shown', async () => {

@@ -121,6 +121,11 @@ async function folderAt(files: Files, folder: string, prefix: string, before: Se
     )
   const texts: Record<string, string> = {}
   for (const file of names.map((name) => resolve(folder, name))) {
+    // A link stays in the folder when its target is deleted.
+    if (await files.isGone(file)) {
+      files.losses.push(`the accepted secret ${shownPath(file)} does not exist`)
+      continue
+    }
     const text = await orAsBefore(files, before?.ofFolder[file] ?? null, secretAt(files, 'the accepted secret', file))
     if (text !== null) texts[file] = text
   }
