@@ -39,6 +39,8 @@ export class CitizenConnection implements Requester, Watcher {
   readonly record: ClientRecord
   /** Whether this is a citizen of the priest's own HTTP API. */
   isOfHttp = false
+  /** The decree of the backup that the citizen last asked to download. */
+  downloads: number | null = null
   gone = false
   /** Number of unanswered requests. */
   openRequests = 0
