@@ -58,11 +58,7 @@ export const RIGHTS = [
   },
   {
     name: 'late-grant',
-    edit: [
-      'packages/law/src/executor/accounts.ts',
-      'if (after < (before?.changedAt ?? this.removedAt)) return null',
-      '',
-    ],
+    edit: ['packages/law/src/executor/accounts.ts', 'if (after < conflictAt) return null', ''],
     test: ['packages/law/test/executor/accounts.test.ts', 'a change that passes late undoes no other one'],
   },
   {

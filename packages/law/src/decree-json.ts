@@ -50,6 +50,8 @@ export type BodyJson =
        * that a printed ledger does not reveal them.
        */
       readonly terms: (AccountRights & { readonly salts: number }) | null
+      /** The account's limits stay as they were, whatever `terms` say. */
+      readonly keepsLimits?: true
     }
   | ({
       readonly op: 'limitAccount'
@@ -155,8 +157,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       const { after, name } = envelope
       if ('limits' in envelope)
         return { op: 'limitAccount', after, name, ...envelope.limits, ...(envelope.owner && { by: envelope.owner }) }
-      const { terms } = envelope
-      return { op: 'account', after, name, terms: terms && { ...terms, salts: terms.salts.length } }
+      const terms = envelope.terms && { ...envelope.terms, salts: envelope.terms.salts.length }
+      return { op: 'account', after, name, terms, ...(envelope.keepsLimits && { keepsLimits: true }) }
     }
     case 'raise':
       return { op: 'raise', level: envelope.level }

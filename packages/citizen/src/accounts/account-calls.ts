@@ -241,7 +241,7 @@ class AccountCall {
 
   async replaceLimits(seen: Account, { rate, bandwidth }: AccountLimits) {
     const { decree } = await this.#limit(seen.name, (now) => {
-      if (now.rate === seen.rate && now.bandwidth === seen.bandwidth) return { rate, bandwidth }
+      if (haveSameLimits(now, seen)) return { rate, bandwidth }
       throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
     })
     return { decree }
@@ -415,10 +415,19 @@ function changeTextOf(name: string, before: Read, terms: AccountTerms | null, is
   if (isOfLimits && terms !== null) return accountChangeText({ ...head, limits: terms })
   // Name a power only if the account has or had it, so that other changes work below feature level 11.
   const powers = POWERS.map((power) => [power, terms?.[power] || (before.stored?.[power] && false)] as const)
-  const change = { ...head, terms: terms && { ...terms, ...Object.fromEntries(powers) } }
-  if (levelOfChange(change) <= before.totals.level) return accountChangeText(change)
+  const { stored, totals } = before
+  const keepsLimits = totals.level >= OPERATORS_LEVEL && terms !== null && stored && haveSameLimits(terms, stored)
+  const change = {
+    ...head,
+    terms: terms && { ...terms, ...Object.fromEntries(powers) },
+    ...(keepsLimits && { keepsLimits }),
+  }
+  if (levelOfChange(change) <= totals.level) return accountChangeText(change)
   throw badRequest(`The rights backup and operate need feature level ${OPERATORS_LEVEL}: ${RAISE_LEVEL}.`)
 }
+
+const haveSameLimits = (one: AccountLimits, other: AccountLimits): boolean =>
+  one.rate === other.rate && one.bandwidth === other.bandwidth
 
 const rightsOf = (rights: AccountRights): AccountRights => {
   const { read, write, rate, bandwidth } = rights

@@ -132,6 +132,38 @@ test('a right that is taken away ends at once, also at a priest that does not kn
   expect([island.president, president.status.applied]).toEqual([president, applied])
 })
 
+test.each<[string, () => Promise<unknown>, left: object[]]>([
+  ['its removal', () => admin.accounts.remove('ada'), []],
+  ['the loss of its right', () => admin.accounts.set('ada', { operate: false }), [{ rate: 1e6 }]],
+  ['a rotation', () => admin.accounts.rotate('ada'), [{ rate: 1e6, isRotating: true }]],
+])('an operator that keeps setting its own limit does not hold up %s', async (_, change, left) => {
+  const raw = island.rawWith(await add('ada', { operate: true }), island.president)
+  const limit = accountChangeText({ kind: 'account', after: 1e9, name: 'ada', limits: { rate: 1e6, bandwidth: null } })
+  island.delayMs = () => 5
+  let isOver = false
+  const flood = () => {
+    if (isOver || raw.closed !== null) return
+    raw.ask({ type: 'accounts', left: 5_000, change: limit })
+    island.clock.after(5, flood)
+  }
+  flood()
+  await island.pass(100)
+  await done(change())
+  isOver = true
+  const { accounts } = await done(admin.accounts.list())
+  expect(accounts.filter(({ name }) => name === 'ada')).toMatchObject(left)
+})
+
+test('a download is logged once, even if it skips the start of the backup', async () => {
+  const secret = await add('ada', { backup: true })
+  await done(backup(admin))
+  const { president } = island
+  const [raw, decree] = [island.rawWith(secret, president), president.status.snapshot?.decree ?? 0]
+  for (const offset of [0, 10])
+    expect(await raw.reply(raw.ask({ type: 'saved', left: 5_000, decree, offset }))).toMatchObject({ type: 'answer' })
+  expect(president.lines.filter(({ event }) => event === 'right used')).toMatchObject([{ account: 'ada' }])
+})
+
 test('below level 11 the rights are refused with the way forward, and a limit can still be set', async () => {
   island.closeCitizens()
   island = await RightsIsland.with({}, () => ({ holdLevel: 10 }), 10)

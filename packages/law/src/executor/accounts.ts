@@ -53,6 +53,8 @@ export interface Account extends AccountRights {
   readonly name: string
   /** The number of the last decree that changed the account. */
   readonly changedAt: number
+  /** The same, without the decrees that set only limits. */
+  readonly termsAt: number
   /** The number of the decree that added the account; 0 if that was below feature level 11. */
   readonly addedAt: number
   /**
@@ -70,6 +72,8 @@ export interface AccountEnvelope {
   readonly name: string
   /** Null removes the account. */
   readonly terms: AccountTerms | null
+  /** Leaves the account's limits as they are, whatever `terms` say. From feature level 11 on. */
+  readonly keepsLimits?: true
 }
 
 export type AccountLimits = Pick<AccountRights, 'rate' | 'bandwidth'>
@@ -78,13 +82,13 @@ export type AccountLimits = Pick<AccountRights, 'rate' | 'bandwidth'>
  * A decree that sets an account's limits. It can change nothing else, so an account with the power `operate` may send
  * it, and is then named as its owner.
  */
-export interface LimitsEnvelope extends Omit<AccountEnvelope, 'terms'>, Owned {
+export interface LimitsEnvelope extends Omit<AccountEnvelope, 'terms' | 'keepsLimits'>, Owned {
   readonly limits: AccountLimits
 }
 
 /** The feature level that a change needs. */
 export function levelOfChange(change: AccountEnvelope | LimitsEnvelope): number {
-  const isNew = 'limits' in change || POWERS.some((power) => change.terms?.[power] !== undefined)
+  const isNew = 'limits' in change || change.keepsLimits || POWERS.some((power) => change.terms?.[power] !== undefined)
   return isNew ? OPERATORS_LEVEL : ACCOUNTS_LEVEL
 }
 
@@ -187,7 +191,11 @@ export class Accounts {
   changedBy(number: number, change: AccountEnvelope | LimitsEnvelope, level: number): Accounts | null {
     const { after, name } = change
     const before = this.named(name)
-    if (after < (before?.changedAt ?? this.removedAt)) return null
+    // A change that leaves the limits alone does not conflict with new limits. Otherwise an operator could fend off its
+    // own removal, by setting its limits all the time.
+    const setsLimits = 'limits' in change || (change.terms !== null && !change.keepsLimits)
+    const conflictAt = (setsLimits ? before?.changedAt : before?.termsAt) ?? this.removedAt
+    if (after < conflictAt) return null
     const at = this.placeOf(name)
     if ('limits' in change) {
       const limited = before && this.all.with(at, { ...before, ...change.limits, changedAt: number })
@@ -197,14 +205,15 @@ export class Accounts {
     const bytes = this.bytes - prefixBytesOf(before) + prefixBytesOf(terms)
     if (terms === null) return before ? new Accounts(this.all.toSpliced(at, 1), this.lastVersion, number, bytes) : null
     if ((before === undefined && this.all.length >= accountsMaxAt(level)) || bytes > ALL_ACCOUNTS_BYTES_MAX) return null
-    const { read, write, rate, bandwidth, salts } = terms
+    const { read, write, salts } = terms
+    const { rate, bandwidth } = setsLimits ? terms : (before ?? terms)
     const rights = { read, write, rate, bandwidth, ...powersOf({ ...powersOf(before), ...terms }) }
     const kept = before === undefined || narrows(before, rights) ? [] : before.secrets
     let { lastVersion } = this
     const secrets = salts.map((salt) => kept.find((old) => old.salt === salt) ?? { salt, version: ++lastVersion })
     const addedAt = before?.addedAt ?? (level < MANY_TEAMS_LEVEL ? 0 : number)
-    const all = this.all.toSpliced(at, before ? 1 : 0, { name, changedAt: number, addedAt, ...rights, secrets })
-    return new Accounts(all, lastVersion, this.removedAt, bytes)
+    const account = { name, changedAt: number, termsAt: number, addedAt, ...rights, secrets }
+    return new Accounts(this.all.toSpliced(at, before ? 1 : 0, account), lastVersion, this.removedAt, bytes)
   }
 
   /** Returns the accounts with one new secret in place of those that each has, as of decree `number`. */
@@ -213,6 +222,7 @@ export class Accounts {
     const all = this.all.map((account) => ({
       ...account,
       changedAt: number,
+      termsAt: number,
       secrets: account.secrets.slice(0, 1).map(() => ({ salt: drawSalt(), version: ++lastVersion })),
     }))
     return new Accounts(all, lastVersion, this.removedAt)
@@ -294,7 +304,8 @@ export function objectionToRights(rights: Fields<AccountRights>): Reason | null 
 /** Encodes the part of an account envelope after its version and kind bytes. A citizen sends the same string. */
 export function accountChangeText(change: AccountEnvelope | LimitsEnvelope): string {
   const { after, name } = change
-  if (!('limits' in change)) return JSON.stringify([after, name, change.terms && termsJson(change.terms)])
+  if (!('limits' in change))
+    return JSON.stringify([after, name, change.terms && termsJson(change.terms), ...(change.keepsLimits ? [true] : [])])
   const { limits, owner, stamp } = change
   return JSON.stringify([after, name, [limits.rate, limits.bandwidth], ...(owner === undefined ? [] : [owner, stamp])])
 }
@@ -305,12 +316,13 @@ export function accountChangeText(change: AccountEnvelope | LimitsEnvelope): str
 export function readAccountChange(text: string): AccountEnvelope | LimitsEnvelope | null {
   if (text.length > 2 * ACCOUNT_BYTES_MAX) return null
   try {
-    const [after, name, terms, owner, stamp] = itemsOf(JSON.parse(text))
+    const [after, name, terms, ...rest] = itemsOf(JSON.parse(text))
+    const [owner, stamp] = rest
     if (!isWhole(after) || !isOwner(name)) return null
     const head = { kind: 'account', after, name } as const
-    const envelope = Array.isArray(terms)
+    const envelope: AccountEnvelope | LimitsEnvelope = Array.isArray(terms)
       ? { ...head, limits: limitsFrom(terms), ...(isOwner(owner) && isVersion(stamp) && { owner, stamp }) }
-      : { ...head, terms: terms === null ? null : termsFrom(terms) }
+      : { ...head, terms: terms === null ? null : termsFrom(terms), ...(rest.length > 0 && { keepsLimits: true }) }
     return accountChangeText(envelope) === text ? envelope : null
   } catch {
     return null
@@ -342,25 +354,25 @@ function termsFrom(json: unknown, mayLackSalts = false): AccountTerms {
 }
 
 /** Returns an account's form in snapshots and answers. Below feature level 11 it ends with the terms. */
-export const accountRow = ({ name, changedAt, addedAt, secrets, ...rights }: Account): unknown[] => [
+export const accountRow = ({ name, changedAt, termsAt, addedAt, secrets, ...rights }: Account): unknown[] => [
   name,
   changedAt,
   secrets.map(({ version }) => version),
   termsJson({ ...rights, salts: secrets.map(({ salt }) => salt) }),
-  ...(addedAt === 0 ? [] : [addedAt]),
+  ...(termsAt !== changedAt ? [addedAt, termsAt] : addedAt === 0 ? [] : [addedAt]),
 ]
 
 /** Parses what {@link accountRow} returns. @throws RangeError */
 export function accountFrom(row: unknown, mayLackSalts = false): Account {
-  const [name, changedAt, versions, terms, addedAt = 0] = itemsOf(row)
-  if (!isOwner(name) || !isVersion(changedAt) || !isWhole(addedAt)) throw malformed()
+  const [name, changedAt, versions, terms, addedAt = 0, termsAt = changedAt] = itemsOf(row)
+  if (!isOwner(name) || !isVersion(changedAt) || !isWhole(addedAt) || !isVersion(termsAt)) throw malformed()
   const { salts, ...rights } = termsFrom(terms, mayLackSalts)
   const secrets = salts.map((salt, at) => {
     const version = itemsOf(versions)[at]
     if (!isVersion(version)) throw malformed()
     return { salt, version }
   })
-  return { name, changedAt, addedAt, ...rights, secrets }
+  return { name, changedAt, termsAt, addedAt, ...rights, secrets }
 }
 
 const itemsOf = (json: unknown): readonly unknown[] => (Array.isArray(json) ? json : [])

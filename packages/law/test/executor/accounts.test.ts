@@ -194,6 +194,28 @@ test('a power stays through a change that does not name it, and its removal revo
 describe('a decree of limits', () => {
   const limits = { kind: 'account', name: 'billing', limits: { rate: 5, bandwidth: null } } as const
 
+  test('holds up only a change that would overwrite it, also after a snapshot', () => {
+    const { executor, pass, change } = parliament(11)
+    const limit = () => {
+      pass({ ...limits, after: executor.number })
+      executor.restore(executor.snapshot())
+    }
+    const keeping = (after: number) =>
+      pass({ kind: 'account', after, name: 'billing', terms: { ...TERMS, write: [] }, keepsLimits: true }).kind
+    change({})
+    limit()
+    expect([change({ write: [] }, { after: 1 }), keeping(1)]).toEqual(['out of turn', 'account'])
+    expect(executor.accounts.named('billing')).toMatchObject({ write: [], rate: 5 })
+    limit()
+    expect([keeping(3), change(null, { after: 3 }), change(null, { after: 4 })]).toEqual([
+      'out of turn',
+      'out of turn',
+      'account',
+    ])
+    const below = parliament(10).pass({ kind: 'account', after: 0, name: 'billing', terms: TERMS, keepsLimits: true })
+    expect(below.kind).toBe('unreadable')
+  })
+
   test('changes only the limits, and names its sender', () => {
     const { executor, pass, change } = parliament(11)
     change({ operate: true })
