@@ -79,6 +79,18 @@ test('a ledger that cannot be opened leaves a note, also when it was opened with
   expect(alpha.note.stopped).toBeNull()
 })
 
+test('a folder that vanishes while the ledger is reopened, as for a snapshot, is not made again', async () => {
+  const island = await Island.founded('alpha')
+  const alpha = island.host('alpha')
+  await island.pass(2_000)
+  const { priest, disk } = alpha
+  Reflect.get(priest, 'reopenLedger').call(priest, Reflect.get(priest, 'member'))
+  disk.wipe('island/alpha')
+  await island.pass(1_000)
+  expect(disk.list('island/alpha')).toBeNull()
+  expect(alpha.end).toMatchObject({ code: 'LEDGER_FAILED', message: expect.stringContaining('was deleted, moved') })
+})
+
 test('wrong use leaves no note', async () => {
   const island = new Island('alpha')
   const alpha = island.host('alpha')

@@ -1,5 +1,6 @@
+import { dirname } from 'node:path'
 import { temporaryFolder } from '../../../../testing/folder.ts'
-import { NodeDisk } from '../../src/index.ts'
+import { type Ledger, NodeDisk } from '../../src/index.ts'
 import { PIECE_BYTES } from '../../src/snapshots/snapshot-file.ts'
 import { SyncPace } from '../../src/snapshots/sync-pace.ts'
 import {
@@ -51,6 +52,30 @@ test('a snapshot can be read while a majority agrees on it', () => {
   ledger.snapshots.agree(7)
   expect(readDigest(machine, ledger, 7)).toBe(digestOf(lawAt(7)))
   expect(ledger.snapshots.all).toMatchObject([{ number: 7, agreed: true }])
+})
+
+describe.each([
+  ['a snapshot', (ledger: Ledger) => ledger.snapshots.write(1).write(lawAt(1), () => undefined)],
+  [
+    'a note',
+    ({ notes }: Ledger) => {
+      const stateAt = (number: number) => ({ number, digest: 'a'.repeat(32), decreesDigest: 'b'.repeat(32) })
+      notes.goOnFrom(stateAt(0))
+      notes.add(stateAt(1), lawAt(1), true)
+    },
+  ],
+])('%s', (_, write) => {
+  test.each([
+    ['makes a missing folder of snapshots', SNAPSHOTS, true],
+    ["does not make the priest's folder again once that has vanished", dirname(SNAPSHOTS), false],
+  ])('%s', (_, gone, isMade) => {
+    const machine = new Machine()
+    const ledger = founded(machine)
+    machine.disk.wipe(gone)
+    write(ledger)
+    machine.queue.run()
+    expect(machine.disk.list(gone) !== null).toBe(isMade)
+  })
 })
 
 test('an empty snapshot is one too', () => {
