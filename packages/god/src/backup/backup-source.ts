@@ -38,9 +38,14 @@ export class BackupSource {
     )
   }
 
-  /** Returns the id of the parliament that was backed up, even if this release cannot restore it; null for no backup. */
+  /**
+   * Returns the id of the parliament that was backed up, even if this release cannot restore it; null for no backup.
+   * @throws a file system error, since a file that cannot be read may still be a backup
+   */
   async parliament(): Promise<string | null> {
-    await this.head().catch(() => {})
+    await this.head().catch(({ cause }) => {
+      if (cause !== undefined && asErrno(cause).syscall !== undefined) throw cause
+    })
     return this.check.head?.parliament ?? null
   }
 

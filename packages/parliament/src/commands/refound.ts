@@ -1,4 +1,4 @@
-import { basename, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.ts'
@@ -11,6 +11,7 @@ import { oldLeasesText } from '../output/old-leases.ts'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.ts'
 import { accessText } from '../output/restored-access.ts'
 import { tlsFilesFrom } from '../reloading/certificates.ts'
+import { secretFileIn } from '../settings/island-secret.ts'
 import { lawFrom } from '../settings/law-module.ts'
 import { newParliament, newParliamentOptions } from '../settings/new-parliament.ts'
 import { secretFile } from '../settings/shared-flags.ts'
@@ -44,12 +45,13 @@ export const refound = command({
     ["refound ./saved/alpha --priests 'ada,bob,eve' --dir ./island2", 'with other priests'],
   ],
   run: async ({ values, all, json }) => {
-    const options = newParliamentOptions(values, values['secret-file'] === null)
+    const [ofIsland = null] = all.flatMap((folder) => secretFileIn(join(folder, '..')) ?? [])
+    const options = newParliamentOptions(values, (values['secret-file'] ?? ofIsland) === null)
     const { dir, secrets } = options
     const { charter, priests } = restoredFor(values)
     if (values.law !== null) outliveOldCommands(json)
     const refounded = await refoundIsland({
-      ...secretFrom(values['secret-file'] ?? charter?.files.secret ?? null),
+      ...secretFrom(values['secret-file'] ?? charter?.files.secret ?? ofIsland),
       tls: (await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? charter?.files.ca ?? null })).tls,
       folders: all,
       gone: values.gone ?? [],

@@ -51,7 +51,13 @@ async function refuseUnrelated(file: string, parliament: string): Promise<void> 
   if (!existsSync(file)) return
   const { BackupSource, comesFrom } = await import('@paxon/god')
   const source = new BackupSource(file)
-  const old = await source.parliament().finally(() => source.close())
+  const old = await source
+    .parliament()
+    .catch((error) => {
+      const why = `${file} was not changed, since it cannot be read (${asErrno(error).code}), and may be the only backup of another parliament: let this user read it, or move it away`
+      throw new ParliamentError('USAGE', why)
+    })
+    .finally(() => source.close())
   if (old === null || old === parliament || comesFrom(parliament, old)) return
   throw new ParliamentError(
     'USAGE',

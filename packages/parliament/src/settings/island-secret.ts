@@ -12,6 +12,11 @@ export const ISLAND = './island'
 export function islandSecretFile({ values, origins }: Resolved<Settings>): string | null {
   if (!('dir' in values) || values.url != null || values.charter != null) return null
   if (['at', 'god'].some((name) => values[name] != null && rankOf(origins[name]) > rankOf(origins.dir))) return null
-  const file = join(String(values.dir ?? ISLAND), ISLAND_SECRET)
+  return secretFileIn(String(values.dir ?? ISLAND))
+}
+
+/** Returns the secret file of the island in `dir`; null if it has none. */
+export function secretFileIn(dir: string): string | null {
+  const file = join(dir, ISLAND_SECRET)
   return existsSync(file) ? file : null
 }

@@ -1,10 +1,12 @@
-import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import fs, { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
+import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
 import { encodeEnvelope } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { backupOf, LEASED } from '../../../../testing/god/backups.ts'
+import { writeBackupFile } from '../../src/output/backup-target.ts'
 import { onTerminal, Terminal } from './terminal.ts'
 
 /** Backups and other output where they meet files, pipes, terminals and disks that fill. */
@@ -155,7 +157,22 @@ test('a trial has a secret of its own, its suggested commands work, and its back
   }
   expect(await secretAfter('open', 'restore', 'nightly.gz', '--no-secret')).toBe(false)
   expect(await secretAfter('still-open', 'refound', 'open/ada')).toBe(false)
-  expect(await secretAfter('closed', 'refound', 'trial/ada', '--secret-file', 'trial/island.secret')).toBe(true)
+  expect(await secretAfter('closed', 'refound', 'open/ada', '--secret-file', 'trial/island.secret')).toBe(true)
+  expect(await secretAfter('still-closed', 'refound', 'trial/ada')).toBe(true)
+})
+
+test('a backup that cannot be read is not replaced', async () => {
+  const [file, old] = [terminal.path('unreadable'), backupOf({ parliament: 'c'.repeat(32) })]
+  writeFileSync(file, old)
+  // A mode would not stop root.
+  const refusal = Object.assign(new Error('permission denied'), { code: 'EACCES', errno: -13, syscall: 'open' })
+  const real = fs.open
+  const open = jest
+    .spyOn(fs, 'open')
+    .mockImplementation((path, ...rest) => (path === file ? rest.at(-1)(refusal) : real(path, ...rest)))
+  const written = writeBackupFile(file, Readable.from([backupOf()])).finally(() => open.mockRestore())
+  await expect(written).rejects.toMatchObject({ code: 'USAGE', message: expect.stringMatching(/not changed.*EACCES/) })
+  expect(readFileSync(file).equals(old)).toBe(true)
 })
 
 test('a restore onto a disk that fills leaves nothing', async () => {
