@@ -113,6 +113,11 @@ export const LOCKS = [
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'stop after a refound, stay stopped'],
   },
   {
+    name: 'own-address-unjudged',
+    edit: ['packages/parliament/src/serving/start-checks.ts', 'refuseReplacedAtOwnAddress(place, successors)', ''],
+    test: ['packages/parliament/test/processes/adopt.test.ts', 'whose own address leads to its successor'],
+  },
+  {
     name: 'lift-forgotten',
     edit: [
       'packages/priest/src/data-folder/succession.ts',

@@ -27,7 +27,7 @@
  */
 
 export { DIGESTS, FORWARDED_REPLIES } from './carrier.ts'
-export { cloneStop, stopInForce } from './data-folder/stops.ts'
+export { cloneStop, replacedStop, stopInForce } from './data-folder/stops.ts'
 export { successorIn } from './data-folder/succession.ts'
 export { type Environment, nodeEnvironment } from './environment.ts'
 export * from './god/god-link.ts'

@@ -16,6 +16,7 @@ import {
 import { isLoopback } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.ts'
+import { ISLAND_SECRET } from '../settings/island-secret.ts'
 import { statusIn } from '../survey/ask-all-priests.ts'
 import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.ts'
 
@@ -354,8 +355,9 @@ function useUp(restored: string, names: readonly string[], waiting: readonly str
   syncNames(restored)
   removeRests()
   // Leave the folder empty for the next `restore`. Delete island.json last, since a retry of `adopt` needs it.
-  if (namesIn(restored).every((name) => ['god.lock', 'island.json', IGNORE_FILE].includes(name)))
-    fs.rmSync(join(restored, 'god.lock'), { force: true })
+  const rests = ['god.lock', ISLAND_SECRET]
+  if (namesIn(restored).every((name) => [...rests, 'island.json', IGNORE_FILE].includes(name)))
+    for (const name of rests) fs.rmSync(join(restored, name), { force: true })
   if (!names.some((name) => fs.existsSync(join(restored, name)))) fs.rmSync(join(restored, 'island.json'))
   syncNames(restored)
 }

@@ -29,7 +29,7 @@ export function refuseOtherParliament(
   const own = working.length === 0 ? null : parliamentIn(disk, folder)
   if (own === null || working.some(({ parliament }) => parliament === own)) return
   const predecessors = predecessorsIn(disk, folder, own)
-  const lifted = [...lift, ...idsIn('lifted', disk, folder, own)]
+  const lifted = liftedIn(folder, own, lift)
   const founders = readLedger(disk, folder)?.durableState.founding?.roll ?? []
   for (const { name: other, parliament, passed, roll } of working) {
     if (lifted.includes(parliament ?? '')) continue
@@ -47,3 +47,9 @@ export function refuseOtherParliament(
     )
   }
 }
+
+/** Returns the ids of the stops that the option `lift` lifts, now or at an earlier start. */
+export const liftedIn = (folder: string, own: string, lift: readonly string[]): string[] => [
+  ...lift,
+  ...idsIn('lifted', new NodeDisk(), folder, own),
+]

@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Access, askPatiently, findOriginal, hasPriestOrCopy, type PriestAnswer } from '@paxon/god'
 import { NodeDisk, parliamentIn } from '@paxon/ledger'
 import { withTls } from '@paxon/messenger'
-import { cloneStop, type StoppedNote, successorIn } from '@paxon/priest'
+import { cloneStop, replacedStop, type StoppedNote, successorIn } from '@paxon/priest'
 import { ParliamentError, ROUND_TRIP_MS, says, stretch } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.ts'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.ts'
 import { countdown } from '../settings/shared-flags.ts'
 import { statusIn } from '../survey/ask-all-priests.ts'
 import { isEmpty } from './folder-checks.ts'
-import { refuseOtherParliament } from './other-parliament.ts'
+import { liftedIn, refuseOtherParliament } from './other-parliament.ts'
 
 // The checks that `serve` runs before it writes anything. A priest that starts with an empty folder replaces the member
 // of the same name, or joins a founding. So a wrong folder, host or charter would do harm.
@@ -73,6 +73,7 @@ export async function refuseWrongPlace(place: Neighbours): Promise<Successors> {
   const asked = Promise.all([isAddressTaken(place), askOthers(place)])
   // A clone can fail several checks, and this one has the right advice for it.
   const successors = successorsAmong(await refuseClone(place), place.folder)
+  refuseReplacedAtOwnAddress(place, successors)
   const [isTaken, others] = await asked
   if (isTaken) throw addressTaken(place.me)
   const isJudgedLater = ({ welcome }: Answer) => [...successors.values()].some((id) => id === welcome?.parliament)
@@ -101,6 +102,20 @@ function successorsAmong(answers: readonly Answer[], folder: string): Successors
       return successor === null ? [] : [[answer.url, successor]]
     }),
   )
+}
+
+/**
+ * Stores a stop if a successor has taken over this priest's own address, as with the same DNS name. The priest cannot
+ * judge that, since it does not start at a taken address. It would serve as soon as the successor restarts.
+ */
+function refuseReplacedAtOwnAddress({ me, folder, note, lift }: Neighbours, successors: Successors): void {
+  const [, successor] = [...successors].find(([url]) => withTls(url) === me.url) ?? []
+  if (successor === undefined) return
+  const own = parliamentIn(new NodeDisk(), folder)
+  if (own === null || liftedIn(folder, own, lift).includes(successor)) return
+  const stop = replacedStop(me.name, own, successor, me.url)
+  note.leave(stop)
+  throw usage(stop.why)
 }
 
 /** Stores a stop if the original of this folder answers. @returns the answers of the addresses in the ledger */

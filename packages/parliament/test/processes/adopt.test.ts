@@ -10,6 +10,7 @@ import { run } from '../../src/index.ts'
 import { tlsFilesFrom } from '../../src/reloading/certificates.ts'
 import { adoptFolder } from '../../src/serving/adopt.ts'
 import { found } from '../../src/serving/found.ts'
+import { ISLAND_SECRET } from '../../src/settings/island-secret.ts'
 import { accessWith } from '../../src/survey/ask-all-priests.ts'
 import { machines, stopAll } from './machines.ts'
 
@@ -156,6 +157,37 @@ test('old priests that meet their successor at their start never serve, also whi
   await Promise.all(old.map((each) => expect(each.ready(WAIT)).rejects.toThrow(parliament)))
   await alpha.leave()
   for (const name of ['beta', 'gamma']) await expect(start(name, 'old')).rejects.toThrow(/stopped before.*replaced/)
+})
+
+test('an old priest whose own address leads to its successor stays stopped while that one restarts', async () => {
+  const { at, restoreTo, adopt, start, startWith } = await desk(1)
+  await restoreTo('old', 1.6e12)
+  const old = await start('alpha', 'old')
+  await old.citizen.put('shape', 'round', WAIT)
+  const file = Buffer.concat(await Array.fromAsync(old.citizen.backup(WAIT), (piece) => piece.slice()))
+  await stopAll()
+  const { parliament } = await restore({ file, dir: at('restored') })
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  await (await start('alpha')).ready(WAIT)
+  const lift = { lift: [parliament] }
+  await expect(startWith('alpha', 'old', lift)).rejects.toThrow(/another process answers/)
+  await expect(start('alpha', 'old')).rejects.toMatchObject({ code: 'USAGE' })
+  await stopAll()
+  await expect(start('alpha', 'old')).rejects.toThrow(new RegExp(`stopped before.*replaced.*${parliament}`))
+
+  await (await startWith('alpha', 'old', lift)).leave()
+  await (await start('alpha')).ready(WAIT)
+  await expect(start('alpha', 'old')).rejects.toThrow(/another process answers/)
+  await stopAll()
+  expect((await (await start('alpha', 'old')).citizen.get('shape', WAIT)).value).toBe('round')
+})
+
+test('it leaves the folder of a restore without a charter empty for the next one', async () => {
+  const { at, adopt } = await desk(1)
+  const options = { file: backupOf(), dir: at('restored'), priests: ['alpha'], secretName: ISLAND_SECRET }
+  await restore(options)
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  await expect(restore(options)).resolves.toHaveProperty('parliament')
 })
 
 test('it records no predecessor that still has a president, until it is run again after that one has stopped', async () => {
