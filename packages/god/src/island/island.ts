@@ -42,8 +42,10 @@ import {
   hasStoppedFile,
   isProcessRunning,
   isStoppedExit,
+  LIFT_ADVICE,
   lastLogMessage,
   logFileIn,
+  needsLift,
   PriestProcess,
   USAGE_EXIT,
 } from './priest-process.ts'
@@ -716,7 +718,7 @@ export class Island {
   }
 }
 
-/** Tracks the priests that halted themselves after a fatal error. They stay down until started with `--resume`. */
+/** Tracks the priests that halted themselves and stay down until started with `--resume` or `--lift`. */
 class StoppedPriests {
   /** Resolves once the remaining priests are not a majority. */
   readonly tooMany: Promise<ParliamentError>
@@ -745,10 +747,13 @@ class StoppedPriests {
     // Include priests that are still starting but will exit because of their STOPPED.json.
     const all = this.names().filter((each) => this.stopped.has(each) || hasStoppedFile(join(this.dir, each)))
     const start = commandLine(this.argumentsOf(name).map(shellWord).join(' '), [], { resume: true })
+    const next = needsLift(join(this.dir, name))
+      ? `Then ${LIFT_ADVICE}`
+      : `When the cause is gone start each with --resume ("${start}"), then run "parliament up" again`
     this.settle(
       new ParliamentError(
         'USAGE',
-        `no majority is left without ${all.join(', ')}, which stopped by themselves: STOPPED.json and the log in each folder say why. When the cause is gone start each with --resume ("${start}"), then run "parliament up" again`,
+        `no majority is left without ${all.join(', ')}, which stopped by themselves: STOPPED.json and the log in each folder say why. ${next}`,
       ),
     )
   }

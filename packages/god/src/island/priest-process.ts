@@ -247,7 +247,8 @@ export class PriestProcess {
     if (hasStopped) onStopped()
     if (!this.restarts || this.isKilled) return
     if (hasStopped) {
-      const how = `see STOPPED.json and the log in ${folder}, then start it by hand with --resume`
+      const next = needsLift(folder) ? LIFT_ADVICE : 'start it by hand with --resume'
+      const how = `see STOPPED.json and the log in ${folder}, then ${next}`
       logger.error({ event: 'priest stays ended', priest: this.name, code }, `stopped by itself: ${how}`)
       return
     }
@@ -300,6 +301,18 @@ function spawnPriest(folder: string, command: () => readonly string[], lock: num
 
 /** Reports whether a priest has left a STOPPED.json, which forbids an automatic restart. */
 export const hasStoppedFile = (folder: string): boolean => existsSync(join(folder, 'STOPPED.json'))
+
+/** Reports whether a priest has stopped since its parliament was replaced, which `--resume` does not override. */
+export function needsLift(folder: string): boolean {
+  try {
+    return JSON.parse(readFileSync(join(folder, 'STOPPED.json'), 'utf8')).exit === USAGE_EXIT
+  } catch {
+    return false
+  }
+}
+
+export const LIFT_ADVICE =
+  'end the other parliament if this one is the right one, and run "parliament up" again with the --lift that the log names'
 
 /** Reports whether any process has this pid. */
 export function isProcessRunning(pid: number): boolean {

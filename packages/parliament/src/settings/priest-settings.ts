@@ -158,7 +158,7 @@ export const priestSettings = {
       (texts) => texts.map(stopId),
       { env: 'PARLIAMENT_LIFT', defaultText: 'none', default: [] },
     ),
-    { option: (lift) => ({ lift }) },
+    { up: true, option: (lift) => ({ lift }) },
   ),
   'print-config': row(flag('show each setting and where it came from, and exit')),
   'log-level': row(logLevel, { up: true }),

@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { replacedStop, stoppedFile } from '@paxon/priest'
+import { nameOf } from '@paxon/synod'
 import { eventually } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { Terminal } from './terminal.ts'
@@ -71,6 +73,25 @@ test('a failed write to the ledger ends a priest with 74; what was acknowledged 
   const back = await resumed(74, flags)
   expect(await terminal.json(['inquire', 'x', ...back.at])).toMatchObject([{ value: 'kept' }])
   await terminal.json(['decree', 'put', 'x', 'again', ...back.at])
+})
+
+test('an island whose priests were replaced names the way out, and starts with up --lift', async () => {
+  const [up, id] = [['up', '--dir', 'd', '--priests', '1', '--port', '0'], 'a'.repeat(32)]
+  const runUp = async (flags: string[], words: string[]) => {
+    const run = terminal.start([...up, ...flags])
+    await run.line('is ready')
+    const [answer] = await terminal.json([...words, '--dir', 'd'])
+    await terminal.json(['down', '--dir', 'd'])
+    await run.ended
+    return answer
+  }
+  await runUp([], ['put', 'x', 'kept'])
+  stoppedFile(terminal.path('d/alpha')).leave(replacedStop(nameOf('alpha'), 'b'.repeat(32), id, 'ws://127.0.0.1:1'))
+  const { code, stderr } = await terminal.start(up).ended
+  expect([code, stderr]).toEqual([2, expect.stringContaining('--lift')])
+  expect(stderr).not.toContain('--resume')
+  expect(readFileSync(terminal.path('d/alpha/log.jsonl'), 'utf8')).toContain(`--lift ${id}`)
+  expect(await runUp(['--lift', id], ['get', 'x'])).toMatchObject({ value: 'kept' })
 })
 
 test('a page that cannot be read ends a priest with 74, and so does each start until --resume', async () => {
