@@ -1,11 +1,11 @@
-import { ParliamentError } from '@paxon/wire'
+import type { LeaseAnswer, LockAnswer } from '@paxon/law'
 import type { OwnLease } from '../checkers/leases.ts'
 import type { HolderPlan } from '../faults/plan.ts'
 import type { Chance } from './chance.ts'
 import type { World } from './hosts.ts'
 import { bodyOf, readJson } from './law.ts'
 import type { SimulatedProcess } from './process.ts'
-import { SimulatedProgram } from './programs.ts'
+import { attempt, SimulatedProgram } from './programs.ts'
 
 /** The fraction of the TTL for which a holder relies on a lease, counted from sending the last answered renewal. */
 const SAFE_PART = 4 / 5
@@ -13,6 +13,8 @@ const SAFE_PART = 4 / 5
 const RENEWALS = 4
 /** How often a waiting holder checks whether it got the lock. */
 const LOOK_MS = 20
+/** The share of the locks that are asked for together with their lease. */
+const ACQUIRE_SHARE = 0.5
 
 /** The reply to a renewal. An entry is null if its lease has ended. */
 interface Renewed {
@@ -45,19 +47,24 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
     }
   }
 
-  /** Takes a lease and a lock, holds them for a while, and then unlocks, ends the lease, or abandons both. */
+  /** Takes a lease and a lock, holds them for a while, and then unlocks, ends the lease, or just leaves both. */
   private async takeOne(): Promise<void> {
     const { plan, chance } = this
     const lock = `lock${chance.integer(1, this.locks)}`
+    this.uses += 1
+    const request = { lock, permits: 1, value: `${plan.name}-${this.uses}`, wait: true }
+    // Below its feature level `acquire` is refused, and the holder goes on to its next use.
+    const handle = chance.happens(ACQUIRE_SHARE) ? 1 + Number.parseInt(chance.hex(6), 16) : undefined
+    const first = handle === undefined ? { op: 'lease' } : { op: 'acquire', ...request, handle }
     const sentAt = this.process.clock.now()
-    const begun = await this.propose<{ lease: number }>({ op: 'lease', ttl: plan.ttlMs })
+    const begun = await this.propose<Partial<LeaseAnswer & LockAnswer>>({ ...first, ttl: plan.ttlMs })
+    if (begun === null && handle !== undefined) await this.propose({ op: 'abandon', handle })
     if (begun?.lease === undefined) return
-    const held = new HeldLease(plan, begun.lease, this.process.clock, sentAt)
+    const { lease } = begun
+    const held = new HeldLease(plan, lease, this.process.clock, sentAt)
     this.world.leases.begun(held)
     this.renewLater(held, lock)
-    this.uses += 1
-    const request = { op: 'lock', lock, lease: held.lease, permits: 1, value: `${plan.name}-${this.uses}`, wait: true }
-    const locked = await this.propose<{ token: number | null }>(request)
+    const locked = handle === undefined ? await this.propose<LockAnswer>({ op: 'lock', ...request, lease }) : begun
     if (typeof locked?.token === 'number') this.granted(held, lock, locked.token)
     const patience = this.process.clock.now() + chance.waitMs(plan.patienceMs)
     while (held.token === null && held.isSafe && this.process.clock.now() < patience) await this.pass(LOOK_MS)
@@ -66,7 +73,14 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
     // 'nothing' simulates a dead holder, which just stops renewing.
     const end = chance.pick(['unlock', 'unlock', 'unlock', 'end', 'end', 'nothing'] as const)
     if (end === 'nothing' || this.isFinished) return
-    await this.propose(end === 'end' ? { op: end, lease: held.lease } : { op: end, lock, lease: held.lease })
+    if (end === 'unlock') await this.propose({ op: end, lock, lease })
+    else await this.end(held, handle === undefined ? { op: end, lease } : { op: 'abandon', handle })
+  }
+
+  /** Sends an operation after whose decree the lease must have ended. */
+  private async end(held: HeldLease, operation: object): Promise<void> {
+    const proposed = await attempt(this.citizen.propose(bodyOf(operation), { deadlineMs: this.plan.ttlMs }))
+    if (proposed !== null) this.world.leases.renewed(held, proposed.decree, false)
   }
 
   private renewLater(held: HeldLease, lock: string): void {
@@ -80,7 +94,7 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
   private async renew(held: HeldLease, lock: string): Promise<void> {
     const sentAt = this.process.clock.now()
     const question = bodyOf({ renew: [held.lease] })
-    const inquired = await this.settled(this.citizen.inquire(question, { deadlineMs: this.plan.ttlMs }))
+    const inquired = await attempt(this.citizen.inquire(question, { deadlineMs: this.plan.ttlMs }))
     if (inquired === null) return
     const { leases } = readJson<Renewed>(inquired.answer)
     const renewed = leases[0] ?? null
@@ -99,18 +113,8 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
   }
 
   private async propose<Answer>(operation: object): Promise<Answer | null> {
-    const proposed = await this.settled(this.citizen.propose(bodyOf(operation), { deadlineMs: this.plan.ttlMs }))
+    const proposed = await attempt(this.citizen.propose(bodyOf(operation), { deadlineMs: this.plan.ttlMs }))
     return proposed === null ? null : readJson<Answer>(proposed.answer)
-  }
-
-  /** Awaits a call, and returns null if it fails with a `ParliamentError`. */
-  private async settled<T>(call: Promise<T>): Promise<T | null> {
-    try {
-      return await call
-    } catch (error) {
-      if (error instanceof ParliamentError) return null
-      throw error
-    }
   }
 
   private pass(ms: number): Promise<void> {

@@ -268,6 +268,21 @@ describe('a planted bug is found:', () => {
     expect(why).toContain('which was renewed in time')
   })
 
+  it('abandon does not find the lease that acquire has begun', async () => {
+    const hasRawHolder = (seed: number) => drawPlan(seed).leases?.holders.some(({ usesLibrary }) => !usesLibrary)
+    const seed = Array.from({ length: 100 }, (_, i) => i).find(hasRawHolder) ?? 0
+    const quick = { usesLibrary: false, ttlMs: 1_000, thinkMs: 10, holdMs: 10, freezeEveryMs: null }
+    const changePlan = (plan: Plan): Plan => ({
+      ...only({})(plan),
+      olderReleaseShare: 0,
+      sharers: [],
+      leases: plan.leases && { locks: 1_000, holders: plan.leases.holders.map((one) => ({ ...one, ...quick })) },
+    })
+    expect((await simulate({ seed, changePlan })).ending).toBe('clean')
+    jest.spyOn(Leases.prototype, 'withHandle').mockReturnValue(undefined)
+    expect((await simulate({ seed, changePlan })).why).toMatch(/was told that lease \d+ has ended/)
+  })
+
   it('priests stop reacting to the time', async () => {
     const { step } = LegislatorCore.prototype
     jest.spyOn(LegislatorCore.prototype, 'step').mockImplementation(function (this: LegislatorCore, event, now) {
