@@ -10,6 +10,7 @@ import {
 import { type Decree, sameDecree } from '@paxon/synod'
 import { type Answer, decodeSessionId } from '@paxon/wire'
 import type { Verdict } from '../outcome.ts'
+import { readJson } from '../world/law.ts'
 import { type Exchange, idOf, type Timeline } from './timeline.ts'
 
 /**
@@ -74,9 +75,20 @@ function objectionToRead({ request, after }: Exchange<Request<'inquiry'>>, answe
   if (isFresh && answer.decree < after) return `a priest had answered with decree ${after} before it arrived`
   // The answer to a request for a turn has another format. The programs check what they make of it.
   if (request.turn !== undefined) return null
-  const right = executor.inquire(request.body)
+  const atDecree = executor.inquire(request.body)
+  if (atDecree.kind !== 'answered') return null
+  // A priest lets locks age by its own clock since the last decree: never backwards, and all by the same time.
+  const quietMs = lockTimeIn(answer.body) - lockTimeIn(atDecree.bytes)
+  const right = quietMs > 0 ? executor.inquire(request.body, null, quietMs) : atDecree
   if (right.kind !== 'answered' || withoutTimes(right.bytes) === withoutTimes(answer.body)) return null
   return `it says ${shown(answer.body)} instead of ${shown(right.bytes)}`
+}
+
+/** Returns the `time` of a lock's state, or the age of the first holder in a list of locks; 0 for other answers. */
+function lockTimeIn(answer: Uint8Array): number {
+  if (!/^{"(time|places)":/.test(shown(answer))) return 0
+  const { time, places } = readJson<{ time?: number; places?: readonly (readonly unknown[])[] }>(answer)
+  return time ?? Number(places?.find((place) => place[6] !== undefined)?.[6] ?? 0)
 }
 
 /** A priest counts the remaining time of a key by its own clock. */
