@@ -51,7 +51,7 @@ export interface Stopped {
   readonly why: string
   /** If the folder's parliament was replaced, or the folder is a clone: the id for the option `lift`. */
   readonly id?: string
-  /** If the folder is a clone: the state of its ledger. The stop is void once the ledger has another state. */
+  /** If the folder is a clone: the state of its ledger. The stop is void once the ledger is a newer one. */
   readonly ledger?: string
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { type Disk, isFileError, openReading } from '@paxon/ledger'
 import type { Name } from '@paxon/synod'
+import { definedOf } from '@paxon/wire'
 import { EXIT_USAGE, type Stopped } from '../stopping.ts'
 
 // Decides whether the note in a priest's folder forbids its start. A supervisor retries a start for ever, so a proof
@@ -10,7 +11,7 @@ import { EXIT_USAGE, type Stopped } from '../stopping.ts'
 // |------------------------------|-------------------------------------------------------|
 // | its disk or state failed     | with `resume`                                         |
 // | its parliament was replaced  | with the stop's id in `lift`                          |
-// | its folder is a clone        | with the stop's id in `lift`, or with another ledger  |
+// | its folder is a clone        | with the stop's id in `lift`, or with a newer ledger  |
 
 /** The options by which an operator overrides a stop. */
 export interface Overrides {
@@ -24,9 +25,7 @@ export function stopInForce(note: Stopped | null, given: Overrides, disk: Disk, 
   if (note.exit !== EXIT_USAGE) return given.resume === true ? null : note
   const stop = note.id === undefined ? withId(note) : note
   if (given.lift?.some((id) => id === stop.id) === true) return null
-  if (stop.ledger === undefined) return stop
-  // A ledger that cannot be read now may be the one that was judged.
-  return (ledgerStateIn(disk, folder) ?? stop.ledger) === stop.ledger ? stop : null
+  return stop.ledger !== undefined && isNewer(ledgerStateIn(disk, folder), stop.ledger) ? null : stop
 }
 
 /** The id is that of the successor, so one id lifts the stop on all priests. */
@@ -38,10 +37,11 @@ export function replacedStop(me: Name, parliament: string, successor: string | n
 
 /** The stop names the state of the ledger, since a real move copies the folder once more after the original has ended. */
 export function cloneStop(me: Name, url: string, disk: Disk, folder: string): Stopped {
-  const ledger = ledgerStateIn(disk, folder) ?? 'unreadable'
-  const id = idOf(ledger)
+  const state = ledgerStateIn(disk, folder)
+  const ledger = state === null || state === 'none' ? undefined : `${state.birth}, batch ${state.batch}`
+  const id = idOf(ledger ?? `${me} ${url}`)
   const why = `${me} runs at ${url} from another folder, and a second priest with a ledger of that parliament would damage it. For a staging system, make a new parliament from a backup with "parliament restore". To move ${me}, stop it there and then copy its folder again. If ${folder} is the original, end the other priest for good, and start this one with ${lifting(id)}`
-  return { exit: EXIT_USAGE, why, id, ledger }
+  return { exit: EXIT_USAGE, why, id, ...definedOf({ ledger }) }
 }
 
 /** Gives an id to a stop that release 0.15.0 has stored. */
@@ -54,12 +54,25 @@ const lifting = (id: string): string => `the option \`lift\` ${id}`
 
 const idOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32)
 
-/** Returns a text that changes with each write to the ledger; null if the ledger cannot be read. */
-function ledgerStateIn(disk: Disk, folder: string): string | null {
+/** Whether the ledger that a stop has judged was replaced. A failed read can only make a ledger look older. */
+function isNewer(state: LedgerState | 'none' | null, judged: string): boolean {
+  if (state === null || state === 'none') return state === 'none'
+  const [birth, batch] = judged.split(', batch ')
+  return state.birth !== birth || state.batch > Number(batch)
+}
+
+interface LedgerState {
+  readonly birth: string
+  /** Rises with each write to the ledger. */
+  readonly batch: number
+}
+
+/** Returns null if the ledger cannot be read. */
+function ledgerStateIn(disk: Disk, folder: string): LedgerState | 'none' | null {
   try {
     const reading = openReading(disk, folder)
     if (reading === null) return 'none'
-    return reading.refused.length > 0 ? null : `${reading.me?.birth}, start ${reading.start}, batch ${reading.batch}`
+    return reading.me === null || reading.refused.length > 0 ? null : { birth: reading.me.birth, batch: reading.batch }
   } catch (error) {
     if (isFileError(error)) return null
     throw error
