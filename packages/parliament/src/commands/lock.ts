@@ -97,6 +97,8 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
   try {
     const exit = await asCitizen(call.values, async (citizen, signal, onServed) => {
       await prepared
+      // A standby may wait for months, and must not learn only then that it cannot take over.
+      runner.requireGuard(call.program[0] ?? '')
       const held = await acquire(name, call, citizen, signal)
       if (held === null) return sayLocked(name, call)
       onServed()
@@ -107,6 +109,7 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
     if (isInterrupted && exit === EXIT_OF_SIGINT) dieOfSignal('SIGINT')
     return exit
   } catch (error) {
+    if (error instanceof CannotRun) return sayNotRun(error)
     // The command did not run, whether or not our request for the lock has passed.
     const exit = printFailure(error, call.json)
     if (isInterrupted) dieOfSignal('SIGINT')
@@ -139,6 +142,12 @@ function sayLocked(name: string, { values, json }: Call<typeof settings>): numbe
   return EXIT.NOT_MET
 }
 
+/** Reports on stderr like a shell, even with --json: stdout belongs to the command. @returns the exit code */
+function sayNotRun(error: CannotRun | GuardFailed): number {
+  printFailure(error, false)
+  return error instanceof CannotRun ? error.exit : EXIT.UNKNOWN
+}
+
 /** Runs the command and releases the lock. @returns its exit code, or `EXIT.UNKNOWN` if the lock was lost meanwhile */
 async function runAndRelease(held: HeldLock, runner: CommandRunner, call: Call<typeof settings>): Promise<number> {
   const { exit, hasStalled } = await runHolding(held, runner, call)
@@ -164,9 +173,7 @@ async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<type
     return await outcome
   } catch (error) {
     if (!(error instanceof CannotRun || error instanceof GuardFailed)) throw error
-    // Report on stderr like a shell, even with --json: stdout belongs to the command.
-    printFailure(error, false)
-    return { exit: error instanceof CannotRun ? error.exit : EXIT.UNKNOWN, hasStalled: false }
+    return { exit: sayNotRun(error), hasStalled: false }
   } finally {
     held.signal.removeEventListener('abort', runner.end)
     stopForwarding()

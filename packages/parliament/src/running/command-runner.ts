@@ -92,14 +92,20 @@ export class CommandRunner {
     await this.#guard.started
   }
 
+  /** Returns the guard for the command `file`. @throws CannotRun if it has failed */
+  requireGuard(file: string): Guard {
+    const guard = this.#guard
+    if (guard?.failure !== null) throw new CannotRun(file, guard?.failure ?? 'no guard')
+    return guard
+  }
+
   /**
    * Runs a command to completion. It is spawned synchronously, before this returns its promise.
    * @throws CannotRun; GuardFailed after it has stopped a command whose guard has failed
    */
   async run([file = '', ...args]: readonly string[], { variable, env, input, leftMs }: RunOptions): Promise<Outcome> {
     const { graceMs, sharesSession } = this.#options
-    const guard = this.#guard
-    if (guard?.failure !== null) throw new CannotRun(file, guard?.failure ?? 'no guard')
+    const guard = this.requireGuard(file)
     const stdin = input === undefined ? null : inputFile(input)
     for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
     // Computes when the guard (our watchdog process) must stop the command. Read the clock before `leftMs`: if this

@@ -30,7 +30,8 @@ const CRASHES: readonly unknown[] = ['SIGABRT', 'SIGBUS', 'SIGFPE', 'SIGILL', 'S
  * command's does not hit it. If it is killed, another takes its place.
  */
 export class Guard {
-  #process: ChildProcess
+  /** Null if none could be spawned. */
+  #process: ChildProcess | null
   #order: Order | null = null
   #isDismissed = false
   readonly #started = Promise.withResolvers<void>()
@@ -48,25 +49,26 @@ export class Guard {
     return this.#started.promise
   }
 
-  get #runs(): boolean {
-    const { pid, exitCode, signalCode } = this.#process
-    return pid !== undefined && exitCode === null && signalCode === null
+  /** The process, if it runs. */
+  get #running(): ChildProcess | null {
+    const child = this.#process
+    return child?.pid !== undefined && child.exitCode === null && child.signalCode === null ? child : null
   }
 
   tell(order: Order): void {
     this.#order = order
-    const { stdin } = this.#process
+    const stdin = this.#process?.stdin
     stdin?.write(`${JSON.stringify(order)}\n`)
     // If the pipe is full, the guard has stopped reading. On resuming it would not see this order, and could end a
     // healthy command at an outdated deadline. Killing it starts a new guard, which gets this order.
-    if (CAN_BE_SUSPENDED && order.deadline !== null && stdin?.writableLength) this.#process.kill('SIGKILL')
+    if (CAN_BE_SUSPENDED && order.deadline !== null && stdin?.writableLength) this.#process?.kill('SIGKILL')
   }
 
   /** Lets the guard finish stopping a command if it has begun to, and waits until it has exited. */
   async finish(): Promise<void> {
     this.#isDismissed = true
-    const child = this.#process
-    if (!this.#runs) return
+    const child = this.#running
+    if (child === null) return
     child.stdin?.end()
     if (CAN_BE_SUSPENDED) child.kill('SIGCONT')
     await once(child, 'exit')
@@ -75,10 +77,21 @@ export class Guard {
   /** Kills the guard and waits for it, so that no zombie remains in a container whose PID 1 does not reap. */
   async dismiss(): Promise<void> {
     this.#isDismissed = true
-    if (this.#runs && this.#process.kill('SIGKILL')) await new Promise((resolve) => this.#process.once('exit', resolve))
+    const child = this.#running
+    if (child?.kill('SIGKILL')) await new Promise((resolve) => child.once('exit', resolve))
   }
 
-  #start(): ChildProcess {
+  /** Node throws some failures to spawn, and reports others as an `error` event. */
+  #start(): ChildProcess | null {
+    try {
+      return this.#spawn()
+    } catch (error) {
+      this.#fail(`cannot start (${(error as NodeJS.ErrnoException).code})`)
+      return null
+    }
+  }
+
+  #spawn(): ChildProcess {
     // Options such as --inspect and --require are meant for the command.
     const env = { ...process.env, NODE_OPTIONS: '' }
     const child = spawn(process.execPath, [PROGRAM], { detached: true, env, stdio: ['pipe', 'pipe', 'ignore'] })
@@ -90,11 +103,7 @@ export class Guard {
     child.on('exit', (code, signal) => {
       if (this.#isDismissed) return
       if (signal === null || CRASHES.includes(signal)) return this.#fail(`has exited with ${signal ?? code}`)
-      try {
-        this.#process = this.#start()
-      } catch (error) {
-        return this.#fail(`cannot start (${(error as NodeJS.ErrnoException).code})`)
-      }
+      this.#process = this.#start()
       if (this.#order !== null) this.tell(this.#order)
     })
     return child

@@ -482,6 +482,19 @@ describe('a guard that fails', () => {
     expect(await isHeld('unguarded')).toBe(false)
   })
 
+  test('at its start is reported at once, and not when a standby gets the lock', async () => {
+    const held = await citizen.acquire('standby')
+    const ended = await end(hold('standby', 'echo ran', [], guardedBy('exit 1')))
+    expect(ended).toMatchObject({ code: 126, stdout: '', stderr: expect.stringMatching(/cannot be run .*guard/) })
+    await held?.release()
+  })
+
+  test('because Node may start no process is reported like any other', async () => {
+    const env = { NODE_OPTIONS: '--permission --allow-fs-read=* --allow-net' }
+    const ended = await end(hold('denied', 'echo ran', [], { env }))
+    expect(ended).toMatchObject({ code: 126, stderr: expect.stringMatching(/guard.*cannot start \(ERR_ACCESS_DENIED/) })
+  })
+
   test.each(['lock', 'watch'])('later ends the command of %s', async (name) => {
     const options = guardedBy(`echo; until [ -e ${name}.fails ]; do sleep 0.05; done`)
     const running = terminal.start([name, 'later', ...at, '--', 'sh', '-c', 'echo "job $$"; exec sleep 60'], options)
