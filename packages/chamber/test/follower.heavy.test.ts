@@ -203,3 +203,36 @@ describe('when the others have elected a successor', () => {
     )
   })
 })
+
+test('a page that has not written yet writes nothing into a parliament that has replaced the one it has shown', async () => {
+  const script = (request, priest) => {
+    const reply = priest.answer(request)
+    return reply?.type === 'status'
+      ? { ...reply, status: { ...reply.status, parliament: priest.parliament.id } }
+      : reply
+  }
+  const [first, second] = ['a', 'b'].map(
+    (id) => new FakePriest(new World(), 'alpha', new FakeParliament(id.repeat(32)), { script }),
+  )
+  let present = first
+  const listener = await openPort({ meet: (connection) => present.meet(connection) })
+  const seen = Promise.withResolvers<void>()
+  const follower: Follower = new Follower({
+    priests: [{ name: 'alpha', url: `ws://127.0.0.1:${listener.port}` }],
+    secret: null,
+    // The page is hidden once it has shown the first parliament, so it does not notice the second.
+    whenSeen: async () => (follower.parliament === null ? undefined : seen.promise),
+    onChange: () => {},
+    onWrongSecret: () => {},
+  })
+  try {
+    await eventually('the page shows the parliament', () => follower.parliament)
+    present = second
+    await expect(follower.writer.put('k', 'v')).rejects.toMatchObject({ code: 'WRONG_PARLIAMENT', outcome: 'none' })
+    expect(second.parliament.executed).toEqual([])
+  } finally {
+    follower.close()
+    seen.resolve()
+    await new Promise<void>((done) => listener.close(done))
+  }
+})

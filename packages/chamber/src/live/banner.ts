@@ -2,7 +2,7 @@ import { type HealthReport, majorityOf, type Note, runbookAt, SAMPLE_MS } from '
 import { asSentence } from '../scene/explain.ts'
 import { limitsText, type TeamUse } from './account-use.ts'
 import type { Life } from './hour.ts'
-import { isBlind, isDown, type LivePriest, seatedOf } from './live-scene.ts'
+import { isBlind, isDown, isRefused, type LivePriest, seatedOf } from './live-scene.ts'
 import { countText } from './value-texts.ts'
 
 // The health banner above every tab. Priests that the page merely cannot reach are not reported as an outage.
@@ -49,10 +49,8 @@ export function bannerOf(
   warnings: readonly Note[] = [],
 ): Banner {
   if (verdict === null) return unknown('Connecting', 'the priests are being asked')
-  if (isBlind(priests))
-    return priests.some(({ refusesSecret }) => refusesSecret)
-      ? REFUSED
-      : { ...UNSEEN, runbook: runbookAt('no-majority') }
+  if (isRefused(priests)) return REFUSED
+  if (isBlind(priests)) return { ...UNSEEN, runbook: runbookAt('no-majority') }
   const summary = `${verdict.summary}${hasNoSpare(priests, verdict) ? '. If one more legislator fails, all writes stop' : ''}`
   const { health, runbook, problems, notes, code } = verdict
   const items = [...problems, ...notes, ...warnings]

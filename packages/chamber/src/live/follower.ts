@@ -1,4 +1,12 @@
-import { askClients, Citizen, internals, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
+import {
+  askClients,
+  Citizen,
+  type CitizenOptions,
+  internals,
+  type KeyChange,
+  ParliamentError,
+  type RollStatus,
+} from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
 import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.ts'
@@ -8,6 +16,7 @@ import {
   isDown,
   isMissedByAll,
   isMissedByPresident,
+  isRefused,
   type LivePriest,
   parliamentOfMost,
   passedOf,
@@ -83,7 +92,6 @@ export interface FollowerOptions {
 export class Follower {
   /** The client for the user's own requests. */
   readonly citizen: Citizen
-  readonly writer: Citizen
   /** Why the decrees cannot be shown; null if they can. */
   unread: string | null = null
   /** The priests as of the last polling round. */
@@ -107,6 +115,7 @@ export class Follower {
   private decrees: Passed[] = []
   /** The majority's commit index in recent polling rounds. */
   private marks: { readonly at: number; readonly passed: number }[] = []
+  private openWriter: Citizen | null = null
   private firstParliament: string | null = null
   private isWatching = false
   private nextRollAt = 0
@@ -117,17 +126,28 @@ export class Follower {
     const { priests } = options
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
-    this.writer = this.citizenOf(
-      priests.map(({ url }) => url),
-      internals.DEADLINE_MS_MAX,
-    )
     this.priests = wholeParliament([...this.known.values()])
     this.citizens = new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])]))
     void this.askAll()
   }
 
   get parliament(): string | null {
-    return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
+    return this.options.parliament ?? this.reportedParliament
+  }
+
+  /**
+   * The client for writes, whose calls outlast an outage. It accepts only the parliament that the page has shown, since
+   * in another one the same version or token belongs to something that the user has not seen.
+   */
+  get writer(): Citizen {
+    this.openWriter ??= this.citizenOf(
+      this.options.priests.map(({ url }) => url),
+      {
+        deadlineMs: internals.DEADLINE_MS_MAX,
+        parliament: this.firstParliament ?? this.reportedParliament ?? undefined,
+      },
+    )
+    return this.openWriter
   }
 
   /**
@@ -173,16 +193,25 @@ export class Follower {
   close(): void {
     this.end.abort()
     this.citizen.close()
-    this.writer.close()
+    this.giveUpWrites()
+  }
+
+  private giveUpWrites(): void {
+    this.openWriter?.close()
+    this.openWriter = null
+  }
+
+  private get reportedParliament(): string | null {
+    return this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
   }
 
   private get isOver(): boolean {
     return this.end.signal.aborted
   }
 
-  private citizenOf(at: readonly string[], deadlineMs?: number): Citizen {
+  private citizenOf(at: readonly string[], more: Pick<CitizenOptions, 'deadlineMs' | 'parliament'> = {}): Citizen {
     const { secret, network, name } = this.options
-    return new Citizen({ at, network, name, deadlineMs, learn: false, ...(secret === null ? {} : { secret }) })
+    return new Citizen({ at, network, name, ...more, learn: false, ...(secret === null ? {} : { secret }) })
   }
 
   private async askAll(): Promise<void> {
@@ -248,6 +277,8 @@ export class Follower {
     const parliament = parliamentOfMost(asked)
     this.firstParliament ??= parliament
     this.isReplaced ||= parliament !== null && parliament !== this.firstParliament
+    // These writes would wait for an hour in vain.
+    if (this.isReplaced || isRefused(this.priests)) this.giveUpWrites()
     this.history.add(systemClock.now(), this.priests, systemClock.wallNow?.())
     if (areAllAsked(this.priests)) this.judge(systemClock.now())
     this.options.onChange()

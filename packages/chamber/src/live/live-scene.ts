@@ -197,6 +197,10 @@ export function isMissedByPresident(name: string, priests: readonly LivePriest[]
   return priests.some((priest) => sceneName(priest) === president && isPresent(priest) && misses(priest, name))
 }
 
+/** Whether the page is blind because priests refuse its secret. */
+export const isRefused = (priests: readonly LivePriest[]): boolean =>
+  isBlind(priests) && priests.some(({ refusesSecret }) => refusesSecret)
+
 /** Returns the parliament id that more than half of `priests` report, or null. */
 export function parliamentOfMost(priests: readonly LivePriest[]): string | null {
   const named = priests.flatMap(({ status, silence }) => (silence === null && status?.parliament) || [])

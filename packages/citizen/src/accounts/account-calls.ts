@@ -242,7 +242,7 @@ class AccountCall {
   async replaceLimits(seen: Account, { rate, bandwidth }: AccountLimits) {
     const { decree } = await this.#limit(seen.name, (now) => {
       if (haveSameLimits(now, seen)) return { rate, bandwidth }
-      throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
+      throw badRequest(`Nothing was changed: ${seen.name} was given other limits meanwhile.`)
     })
     return { decree }
   }

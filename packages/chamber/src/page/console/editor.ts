@@ -113,7 +113,7 @@ class Editor {
       if (decree !== null) return null
       if (this.key === null) return 'Nothing was written: this key exists already.'
       conflict = await citizen.get(key).catch(() => undefined)
-      return 'Nothing was written: somebody has changed this key meanwhile.'
+      return 'Nothing was written: this key has changed meanwhile.'
     })
     if (failure === null) return this.dialog.close()
     if (conflict === undefined) this.answer.textContent = failure
@@ -136,9 +136,9 @@ class Editor {
       this.restOn(now)
       this.value.focus()
     }
-    const what = now.value === null ? 'deleted this key' : `written version ${now.version}`
+    const what = now.value === null ? 'this key was deleted' : `version ${now.version} was saved`
     this.answer.replaceChildren(
-      html('p', {}, `Nothing was written: somebody has ${what} meanwhile.`),
+      html('p', {}, `Nothing was written: ${what} meanwhile.`),
       ...(now.value === null ? [] : [shown(now.value)]),
       button('I have seen it: go on with my text', goOn),
     )
@@ -153,7 +153,7 @@ class Editor {
   private askDelete(key: string): void {
     askFirst({ title: 'Delete this key?', why: key, label: 'Delete', what: `Deleting ${key}` }, async () => {
       if ((await changeKey(this.viewer.writer, key, this.basis, null)) === null)
-        return 'Nothing was deleted: somebody has changed this key meanwhile. Open it again.'
+        return 'Nothing was deleted: this key has changed meanwhile. Open it again.'
       this.dialog.close()
       return null
     })

@@ -153,9 +153,7 @@ function askPutBack(viewer: Viewer, key: string, now: Got, value: string, onEnd:
   const why = now.value === null ? `${key} does not exist now. ${PERMANENT}` : `${key} changes as shown.${keeps}`
   const write = async () => {
     const decree = await changeKey(viewer.writer, key, now, value).finally(onEnd)
-    return decree === null
-      ? 'Nothing was written: somebody has changed this key meanwhile. Cancel, and look again.'
-      : null
+    return decree === null ? 'Nothing was written: this key has changed meanwhile. Cancel, and look again.' : null
   }
   askFirst(
     { title: 'Put this value back?', why, label: 'Put back', what: `Putting back ${key}` },

@@ -1,4 +1,4 @@
-import { messageOf } from '@paxon/wire'
+import { messageOf, ParliamentError } from '@paxon/wire'
 import { oneLine } from '../../live/value-texts.ts'
 import { button, byId, html } from '../elements.ts'
 
@@ -12,6 +12,7 @@ const MEMORY = 'writes'
 export const UNDER_WAY =
   'The write is under way, and waits for up to an hour if there is no majority. Closing does not stop it, and you will be told how it ends.'
 const FORGOTTEN = 'The page was loaded again before this had ended. It may have passed, or may still pass.'
+const GIVEN_UP = 'The page has given up, since its secret is not accepted any more or the parliament was replaced.'
 
 interface Notice {
   readonly what: string
@@ -48,18 +49,27 @@ export function watchWrites(): void {
  */
 export async function sendWrite(what: string, write: () => Promise<string | null>): Promise<string | null> {
   const notice: Notice = { what, ending: null }
+  // An earlier outcome would be taken for that of this write, which gets no notice if it ends quickly.
+  for (const earlier of notices) if (earlier.what === what && earlier.ending !== null) notices.delete(earlier)
   underWay.add(notice)
   show()
   const timer = setTimeout(() => {
     notices.add(notice)
     show()
   }, NOTICE_MS)
-  const failure = await write().catch(messageOf)
+  const failure = await write().catch(failureOf)
   clearTimeout(timer)
   notice.ending = failure ?? 'It has passed.'
   underWay.delete(notice)
   show()
   return failure
+}
+
+/** The message alone would not do: a refusal of the last attempt does not mention that an earlier one may have passed. */
+function failureOf(error: unknown): string {
+  if (!(error instanceof ParliamentError)) return messageOf(error)
+  const why = error.code === 'CLOSED' ? GIVEN_UP : error.message
+  return `${error.outcome === 'unknown' ? 'The outcome is unknown.' : 'It has failed.'} ${why}`
 }
 
 function show(): void {

@@ -34,10 +34,7 @@ export interface UndoWish {
 }
 
 /** Shows the plan for undoing a range of decrees, and writes exactly that plan when the user confirms. */
-export function showUndo(
-  { citizen, writer }: Viewer,
-  { what, decrees: given, latest, burst, onWritten }: UndoWish,
-): void {
+export function showUndo(viewer: Viewer, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
   const [oldest = 0, newest = 0] = [given[0], given.at(-1)]
   const field = (value: number) => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value })
   const [from, to] = [field(oldest), field(newest)]
@@ -90,7 +87,7 @@ export function showUndo(
         return 'Give the first and the last decree that are to be undone.'
       const isGiven = decrees.from === oldest && decrees.to === newest
       const spans = isGiven ? given.map((decree) => ({ from: decree, to: decree })) : decrees
-      const made = await planUndo(citizen, what, spans, { signal }).catch((error) => {
+      const made = await planUndo(viewer.citizen, what, spans, { signal }).catch((error) => {
         throw trouble === '' ? error : new Error(`${messageOf(error)} ${trouble}`)
       })
       signal.throwIfAborted()
@@ -107,11 +104,10 @@ export function showUndo(
     dialog.list.focus()
     status.textContent = UNDER_WAY
     const trouble = await sendWrite(`Undoing changes of ${keys}`, () =>
-      writePlan(writer, parts).then(
+      writePlan(viewer.writer, parts).then(
         ({ changes, conflict }) =>
           conflict &&
-          `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}.`,
-        (error) => `The undo ${error.outcome === 'unknown' ? 'may be incomplete' : 'has failed'}: ${messageOf(error)}`,
+          `${conflict.key === null ? 'A key' : `The key ${conflict.key}`} has changed meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}.`,
       ),
     )
     status.textContent = ''
