@@ -19,3 +19,34 @@ test('a lock ages while no decree passes, at every priest, and never faster than
   }
   island.closeCitizens()
 })
+
+test('a waiter that gets a lock when a lease expires does not inherit the age of the lock', async () => {
+  const island = await RightsIsland.with({})
+  const dying = island.follower
+  const [first, second] = [island.as('shared', dying), island.as('shared', island.president)]
+  await settled(island, first.acquire('l', { ttlMs: 5_000 }))
+  const next = second.acquire('l', { ttlMs: 5_000 })
+  await island.pass(60_000)
+  dying.kill()
+  const lostAt = island.clock.now()
+  await settled(island, next)
+  for (const value of ['before a write', 'after it']) {
+    const { holders } = await settled(island, second.lockStatus('l'))
+    expect(holders[0].heldMs).toBeLessThanOrEqual(island.clock.now() - lostAt)
+    await settled(island, second.put('k', value))
+  }
+  island.closeCitizens()
+})
+
+test('a lock that is taken in the first moment of a new president does not count the quiet time before', async () => {
+  const island = await RightsIsland.with({})
+  const citizen = island.as('shared')
+  await settled(island, citizen.acquire('old', { ttlMs: 60_000 }))
+  await island.pass(60_000)
+  island.president.kill()
+  const begunAt = island.clock.now()
+  await settled(island, citizen.acquire('new', { ttlMs: 60_000 }))
+  const { holders } = await settled(island, citizen.lockStatus('new'))
+  expect(holders[0].heldMs).toBeLessThanOrEqual(island.clock.now() - begunAt)
+  island.closeCitizens()
+})

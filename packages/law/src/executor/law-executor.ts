@@ -16,6 +16,7 @@ import {
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
+  TIMED_EXPIRE_LEVEL,
   TTL_BALLOT_LEVEL,
   VOIDING_LEVEL,
   WRITE_ORDER_LEVEL,
@@ -261,6 +262,8 @@ export class LawExecutor {
   private readonly decreeDigest = new Digest()
   private lastNumber = 0
   private lastTime = 0
+  /** How often `time` was set, even to the same value. It is not part of the state. */
+  timeSettings = 0
   private featureLevel: number
   /**
    * A custom law's last answer to a read that passed as a decree. It is left out of the checksum, so that users can
@@ -392,7 +395,7 @@ export class LawExecutor {
   /**
    * Runs a read-only query on the current state.
    * @param asker the account or rights-file entry that asks; null for the parliament's main secret
-   * @param quietMs how long ago `time` last moved, which counts towards the age of a lock
+   * @param quietMs how long ago `time` was last set, which counts towards the age of a lock
    * @throws BrokenLawError if the law failed at an earlier decree
    */
   inquire(question: Uint8Array, asker: string | null = null, quietMs = 0): Answered | Unanswered {
@@ -507,6 +510,7 @@ export class LawExecutor {
     this.featureLevel = level
     this.lastNumber = number
     this.lastTime = time
+    this.timeSettings += 1
     this.outcomeDigest.words = outcomes
     this.decreeDigest.words = decrees
     this.sessions = sessions
@@ -558,6 +562,7 @@ export class LawExecutor {
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     if (this.featureLevel < TTL_BALLOT_LEVEL && envelope.kind === 'decree' && envelope.ballot) return UNREADABLE
     if (this.featureLevel < WRITE_ORDER_LEVEL && 'earlier' in envelope) return UNREADABLE
+    if (this.featureLevel < TIMED_EXPIRE_LEVEL && envelope.kind === 'expire' && 'time' in envelope) return UNREADABLE
     if (envelope.kind === 'account' && this.featureLevel < levelOfChange(envelope)) return UNREADABLE
     if ('stamp' in envelope) {
       if (this.featureLevel < ACCOUNTS_LEVEL) return UNREADABLE
@@ -660,6 +665,7 @@ export class LawExecutor {
 
   private advanceTime(to: number): void {
     if (to > this.lastTime) this.lastTime = to
+    this.timeSettings += 1
   }
 
   private readmit(number: number, { name, birth }: ReadmitEnvelope): DecreeOutcome {
@@ -695,6 +701,7 @@ export class LawExecutor {
     if (this.featureLevel < LEASES_LEVEL) return UNREADABLE
     const presides = this.rollHistory.preside(envelope.ballot)
     if (envelope.kind === 'presides') return { kind: 'presides' }
+    if (presides && envelope.time !== undefined) this.advanceTime(envelope.time)
     const ended = presides ? this.onBuiltIn(number, (law) => law.expire(envelope.leases, number, this.lastTime)) : []
     return { kind: 'expired', leases: ended ?? [] }
   }

@@ -28,6 +28,7 @@ const anyEnvelope: fc.Arbitrary<Envelope> = fc.oneof(
   fc.record({ kind: fc.constant('raise'), level: whole }),
   fc.record({ kind: fc.constant('presides'), ballot: anyBallot }),
   fc.record({ kind: fc.constant('expire'), ballot: anyBallot, leases: fc.array(whole, { maxLength: 3 }) }),
+  fc.record({ kind: fc.constant('expire'), time: whole, ballot: anyBallot, leases: fc.array(whole, { maxLength: 3 }) }),
   fc.record({ kind: fc.constant('save') }),
 )
 const timeOf = (envelope: Envelope) => ('time' in envelope ? envelope.time : null)

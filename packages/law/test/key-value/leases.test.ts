@@ -276,6 +276,19 @@ describe('through the executor', () => {
     expect(restored.snapshot()).toEqual(executor.snapshot())
   })
 
+  test('an expiry moves the time only from level 11 on, and only if its president is the latest', () => {
+    const after = (level: number, round: number) => {
+      const { executor, pass } = parliament(level)
+      pass({ kind: 'presides', ballot: [3, 'beta', 1] })
+      return [pass({ kind: 'expire', time: 500, ballot: [round, 'beta', 1], leases: [] }).kind, executor.time]
+    }
+    expect([after(10, 3), after(11, 2), after(11, 3)]).toEqual([
+      ['unreadable', 0],
+      ['expired', 0],
+      ['expired', 500],
+    ])
+  })
+
   test('below level 3 everything is answered as by a program that does not know it', () => {
     const decrees = [
       petition(1, 1, leaseBody(1_000)),

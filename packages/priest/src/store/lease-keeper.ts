@@ -1,8 +1,9 @@
-import { EXPIRED_MAX, isRenewal, type KeyValueLaw, readQuestion } from '@paxon/law'
+import { EXPIRED_MAX, isRenewal, type KeyValueLaw, readQuestion, TIMED_EXPIRE_LEVEL } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { type Ballot, sameBallot } from '@paxon/synod'
 import { type Level, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.ts'
+import type { ParliamentTime } from '../law/parliament-time.ts'
 import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.ts'
 import { LeaseTimes } from './lease-times.ts'
 
@@ -10,7 +11,8 @@ import { LeaseTimes } from './lease-times.ts'
 export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfinished'>
 
 export interface LeaseKeeperOptions {
-  readonly keeper: Pick<LawKeeper, 'verdict' | 'number' | 'namedBallot'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'number' | 'level' | 'namedBallot'>
+  readonly time: Pick<ParliamentTime, 'now'>
   readonly clock: Clock
   readonly own: OwnDecrees
 }
@@ -149,8 +151,9 @@ export class LeaseKeeper implements Proposer {
     const ballot = numberOf(this.ballot)
     const leases = this.isNamed ? this.ended(now) : []
     this.proposing = new Set(leases)
+    const timed = keeper.level >= TIMED_EXPIRE_LEVEL && { time: this.options.time.now() }
     if (!this.isNamed) own.propose(this, { kind: 'presides', ballot })
-    else if (leases.length > 0 || law.isUnfinished) own.propose(this, { kind: 'expire', ballot, leases })
+    else if (leases.length > 0 || law.isUnfinished) own.propose(this, { kind: 'expire', ballot, leases, ...timed })
     this.proposing = null
   }
 

@@ -31,7 +31,7 @@ class Bench {
   readonly clock = new ManualClock()
   readonly core = { presides: true, presidingBallot: ballot(1) as Ballot | null, petitionRoom: 10 }
   readonly leases = new TestLeases()
-  readonly law = { verdict: verdictOn(NO_TROUBLE), number: 100, namedBallot: null as Ballot | null }
+  readonly law = { verdict: verdictOn(NO_TROUBLE), number: 100, level: 10, namedBallot: null as Ballot | null }
   /** The ballots that the core was told to go above. */
   readonly above: Ballot[] = []
   /** What was proposed and has not passed. */
@@ -40,6 +40,7 @@ class Bench {
   readonly keeper: LeaseKeeper = new LeaseKeeper(this.leases, {
     keeper: this.law,
     clock: this.clock,
+    time: this.clock,
     own: new OwnDecrees(this.core, this.law, {
       step: (event) => {
         if (event.type === 'GoAbove') this.above.push(event.ballot)
