@@ -24,6 +24,11 @@ export const ANSWERS = [
     test: [RETRY_TEST, 'sent in it more than once fail with SESSION_ENDED'],
   },
   {
+    name: 'console-writes-elsewhere',
+    edit: ['packages/chamber/src/live/follower.ts', 'this.firstParliament ?? this.reportedParliament ?? ', ''],
+    test: ['packages/chamber/test/follower.heavy.test.ts', 'has not written yet'],
+  },
+  {
     name: 'none-after-proposal',
     edit: [
       'packages/priest/src/requests/request-table.ts',
