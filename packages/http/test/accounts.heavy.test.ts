@@ -117,3 +117,21 @@ test('a caller that has used the older token and left is remembered', async () =
   expect((await admin.accounts.list()).accounts).toMatchObject([{ clients: [], olderSecretUses: uses }])
   await expect(admin.accounts.finishRotation('billing', { unusedForMs: 60_000 })).rejects.toThrow(/cron\.py/)
 })
+
+test.each([
+  ['operate', 200],
+  ['backup', 403],
+])('the right %s reaches no key, and only that of an operator lists and frees a lock', async (right, status) => {
+  const { version } = await admin.put('billing/a', '1')
+  const { token } = await admin.acquire('billing/job')
+  island.token = httpToken((await admin.accounts.add('ada', { [right]: true })).secret)
+  const key = 'billing/a'
+  for (const [call, given] of Object.entries({ put: { key, value: '2' }, get: { key }, lock: { name: 'billing/b' } }))
+    expect({ call, ...(await island.post(call, given)) }).toMatchObject({ call, status: 403 })
+  for (const path of [`history?key=${key}`, `watch?key=${key}`, `past?key=${key}&before=${version + 1}`])
+    expect({ path, ...(await island.ask(`/v1/${path}`)) }).toMatchObject({ path, status: 403 })
+  expect(await island.ask('/v1/locks')).toMatchObject({ status })
+  const once = { headers: { 'idempotency-key': 'first' } }
+  expect(await island.post('unlock', { name: 'billing/job', token }, once)).toMatchObject({ status })
+  expect((await admin.lockStatus('billing/job')).holders).toHaveLength(status === 200 ? 0 : 1)
+})

@@ -93,6 +93,18 @@ test('an operator sees all teams and the state of the law, but no salt or digest
   expect(refusal).toMatchObject({ code: 'FORBIDDEN' })
 })
 
+test('an operator downloads no snapshot, and a backup host sees only its own clients', async () => {
+  await done(backup(admin))
+  const { president, follower } = island
+  const raw = island.rawWith(await add('ada', { operate: true }), president)
+  const id = raw.ask({ type: 'saved', left: 5_000, decree: president.status.snapshot?.decree ?? 0, offset: 0 })
+  expect(await raw.reply(id)).toMatchObject({ code: 'FORBIDDEN' })
+  const host = island.rawWith(await add('host', { backup: true }), follower)
+  await island.pass(1_000)
+  const { body } = await host.reply(host.ask({ type: 'status', clients: {} }))
+  expect(['"host"', '"billing"'].map((name) => textOf(body).includes(name))).toEqual([true, false])
+})
+
 test('the priest names the sender of a limit, whatever the request says', async () => {
   const raw = island.rawWith(await add('ada', { operate: true }), island.president)
   const limits = { rate: 7, bandwidth: null }
