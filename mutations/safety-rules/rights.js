@@ -57,6 +57,11 @@ export const RIGHTS = [
     test: [OPERATORS_TEST, 'sends no other change of an account than its limits'],
   },
   {
+    name: 'operator-stays',
+    edit: ['packages/law/src/executor/accounts.ts', 'before?.termsAt)', 'before?.changedAt)'],
+    test: [OPERATORS_TEST, 'keeps setting its own limit does not hold up'],
+  },
+  {
     name: 'late-grant',
     edit: ['packages/law/src/executor/accounts.ts', 'if (after < conflictAt) return null', ''],
     test: ['packages/law/test/executor/accounts.test.ts', 'a change that passes late undoes no other one'],
