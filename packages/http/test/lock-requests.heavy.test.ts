@@ -47,6 +47,15 @@ describe.each([10, 11])('at level %i', (level) => {
     expect(token - lease).toBe(level === 10 ? 1 : 0)
   })
 
+  test.each([
+    [{ mode: 'shared' }, [200, 200, 200]],
+    [{ permits: 2 }, [200, 200, 409]],
+  ])('a lock with %j admits several holders', async (how, expected) => {
+    const { done, lock, first } = await setUp(level)
+    const status = async () => (await done(lock(first, { ...how, waitMs: 0 }).reply)).status
+    expect([await status(), await status(), await status()]).toEqual(expected)
+  })
+
   test.each([undefined, 'k'])('a failed try leaves no lease (key: %s)', async (key) => {
     const { island, done, lock, first, president } = await setUp(level)
     await done(lock(first).reply)

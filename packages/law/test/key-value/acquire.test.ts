@@ -116,3 +116,11 @@ test.each(['a failed try', 'a withdrawal'])('after %s, a late attempt begins onl
   expect([apply(tagged(acquire({ seen: 1 }))), holders()]).toEqual([{ lease: 5 }, []])
   expect(apply(withTag(acquire({ seen: 3 }), { ...TAG, id: 'b'.repeat(16) }))).toEqual({ lease: 6, token: 6 })
 })
+
+test('a snapshot that is being written keeps the handle of a lease that ends meanwhile', () => {
+  const { apply, law } = storeAt()
+  apply(acquire({ handle: 7 }))
+  const [whole, pieces] = [law().snapshot(), law().snapshotInPieces()]
+  apply(abandonBody(7))
+  expect(textOf(Buffer.concat([...pieces]))).toBe(textOf(whole))
+})
