@@ -2,9 +2,10 @@ import { decodeUtf8, encodeUtf8, utf8Length } from '../encoding.ts'
 import { exactJsonUpTo, InexactJson } from '../exact-json.ts'
 import { Digest } from '../executor/digest.ts'
 import { isPromise } from '../executor/users-code.ts'
-import { compare, ENTRY_BYTES, memoryOf } from '../key-value/entries.ts'
+import { ENTRY_BYTES, memoryOf } from '../key-value/entries.ts'
 import { Tree } from '../key-value/tree.ts'
 import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.ts'
+import { compare } from '../sorted.ts'
 import { type Failure, isRefused } from './messages.ts'
 
 /**

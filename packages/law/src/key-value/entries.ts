@@ -1,3 +1,4 @@
+import { compare } from '../sorted.ts'
 import { keyOf, sortKeyOf } from './key-order.ts'
 import { Tree } from './tree.ts'
 
@@ -255,5 +256,3 @@ function placeOf(sortKey: string, count: number): number {
   for (let i = Math.max(0, sortKey.length - 6); i < sortKey.length; i++) hash = 10 * hash + sortKey.charCodeAt(i)
   return hash & (count - 1)
 }
-
-export const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)

@@ -1,6 +1,6 @@
 import { KEY_BYTES_MAX } from '../limits.ts'
 import type { KeyBounds } from '../operations/range-condition.ts'
-import { compare } from './entries.ts'
+import { compare } from '../sorted.ts'
 import { sortKeyOf } from './key-order.ts'
 import { Tree } from './tree.ts'
 

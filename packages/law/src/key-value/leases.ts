@@ -17,7 +17,8 @@ import {
 } from '../operations/lease-operations.ts'
 import type { LockEntry, LockRange } from '../operations/lock-list.ts'
 import type { LockQuestion } from '../operations/questions.ts'
-import { compare, memoryOf } from './entries.ts'
+import { compare } from '../sorted.ts'
+import { memoryOf } from './entries.ts'
 import { keyOf, sortKeyOf } from './key-order.ts'
 import {
   appended,

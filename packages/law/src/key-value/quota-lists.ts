@@ -1,6 +1,5 @@
 import { QUOTAS_LISTED_MAX } from '../limits.ts'
-import { startingWith } from '../sorted.ts'
-import { compare } from './entries.ts'
+import { compare, startingWith } from '../sorted.ts'
 
 // Selects quotas for display, at a cost that stays low with thousands of quotas and accounts.
 

@@ -1,4 +1,4 @@
-import { compare } from './entries.ts'
+import { compare } from '../sorted.ts'
 import { Tree } from './tree.ts'
 
 /** A lease's claim on a lock, as a holder or a waiter. */
