@@ -1,4 +1,5 @@
 import { TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.ts'
 import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.ts'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
@@ -45,4 +46,11 @@ test('changes are in one burst if they are less than two seconds apart, also acr
       expect([year, month, verdicts]).toEqual([year, month, [true, true, false, false]])
     }
   expect([isInOneBurst(undated, at(0)), isInOneBurst(at(0), undefined)]).toEqual([false, false])
+})
+
+test("a fenced plan keeps room for the lock's condition in the bytes of each decree", () => {
+  const lock = { name: 'l'.repeat(1_000), token: 7 }
+  const changes = ['a', 'b'].map((key) => added(key, 'v'.repeat(BODY_BYTES_MAX / 2 - 400)))
+  const plan = { changes, unchanged: [], leftOut: [] }
+  expect([partsOf(plan).length, partsOf(plan, lock).length]).toEqual([1, 2])
 })
