@@ -412,7 +412,7 @@ describe('a call stops at the switch if the former parliament has answered one o
   test('a change of an account', async () => {
     const { world, ada, replace } = refusing((request) => 'change' in request, governing)
     const limits = Citizen.accountLimits(ada)
-    const [shop] = await world.until(limits.read())
+    const [shop] = (await world.until(limits.read())).accounts
     const changing = shop && limits.replace(shop, { rate: 10, bandwidth: null }).catch((error) => error)
     await world.pass(100)
     const alpha = await replace()
