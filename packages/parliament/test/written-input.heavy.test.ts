@@ -62,7 +62,7 @@ describe('a secret in the place of its file', () => {
     [SHOW, 'rights'],
     [SHOW, 'tls-key'],
     [`${PRIEST} --secret-file secret`, 'accept-secrets'],
-    [`${PRIEST} --secret-file secret`, 'rights'],
+    [`${SHOW} --secret-file secret`, 'rights'],
     [`${PRIEST} --tls-cert secret`, 'tls-key'],
     [`${PRIEST} --tls-key secret`, 'tls-cert'],
     ['status --at ws://127.0.0.1:1', 'tls-ca'],
@@ -77,7 +77,7 @@ describe('a secret in the place of its file', () => {
         await parliament(line, { config: JSON.stringify({ [name]: secret }) }),
       ]) {
         expect(`${stdout}${stderr}`).not.toContain('Sesame')
-        if (line !== SHOW) expect(code).toBe(2)
+        if (!line.startsWith(SHOW)) expect(code).toBe(2)
       }
     }
   })

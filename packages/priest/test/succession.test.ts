@@ -1,8 +1,8 @@
-import type { PriestAnswer } from '@paxon/messenger'
+import { MemoryNetwork, type PriestAnswer } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { Island } from '../../../testing/priest/island.ts'
 import { cloneStop, replacedStop, stopInForce } from '../src/data-folder/stops.ts'
-import { Succession, type SuccessionOptions, successorIn } from '../src/data-folder/succession.ts'
+import { REPLACED, Succession, type SuccessionOptions, successorIn } from '../src/data-folder/succession.ts'
 
 /** What counts as the proof for a stop, and what ends one, when an answer or the disk fails. */
 
@@ -28,6 +28,28 @@ test.each([
   const facts = { parliament: () => OLD, witnesses: () => [SEAT] }
   new Succession({ me: ME, disk, folder: FOLDER, lift, onReplaced, ...facts } as SuccessionOptions).met(SEAT, null)
   expect(onReplaced).toHaveBeenCalledTimes(stops)
+})
+
+test.each([
+  ['serves no client', [], [true, false]],
+  ['goes on serving if it may be one whose stop was lifted', [NEW], [false, false]],
+])('while it asks a successor for its id, a priest %s', async (_, lift, expected) => {
+  const island = new Island('alpha')
+  const { disk } = island.host('alpha')
+  const asker = { clock: island.clock, network: new MemoryNetwork(island.hub, 'alpha') }
+  const seen: boolean[] = []
+  const facts = { parliament: () => OLD, witnesses: () => ['ws://beta:4701'], asker, askMs: 500, onReplaced() {} }
+  const succession = new Succession({
+    me: ME,
+    disk,
+    folder: FOLDER,
+    lift,
+    ...facts,
+    onAsking: () => seen.push(succession.isDoomed),
+  })
+  succession.rejected('ws://beta:4701', REPLACED)
+  await island.pass(1_000)
+  expect(seen).toEqual(expected)
 })
 
 async function stoppedPriest() {

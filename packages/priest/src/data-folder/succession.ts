@@ -32,6 +32,8 @@ export interface SuccessionOptions {
   readonly parliament: () => string | null
   /** The addresses of the other seats and of the standby; null while the roll is unknown. */
   readonly witnesses: () => readonly string[] | null
+  /** Called when `isDoomed` may have changed. */
+  readonly onAsking: () => void
   readonly onReplaced: (stop: Stopped) => void
 }
 
@@ -79,8 +81,16 @@ export class Succession {
       this.asking.delete(url)
       const successor = welcome?.parliament ?? null
       if (successor !== parliament()) this.met(url, successor)
+      this.options.onAsking()
     })
     this.asking.set(url, cancel)
+    this.options.onAsking()
+  }
+
+  /** Whether the stop lacks only its successor's id. The priest must not serve clients while it asks for that. */
+  get isDoomed(): boolean {
+    const parliament = this.options.parliament()
+    return this.asking.size > 0 && parliament !== null && this.liftedIn(parliament).length === 0
   }
 
   /**
