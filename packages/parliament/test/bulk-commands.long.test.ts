@@ -104,6 +104,7 @@ let folders = 0
 async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> {
   const prefix = `f${++folders}/`
   const cursor = `${prefix}mailer`
+  const ofConsumer = [cursor, `${cursor}#consumed-keys`]
   // Each command needs enough keys for the second writer to get between its decrees.
   const count = command === 'delete --prefix' || isPlanned(command) ? 2_100 : 1_200
   await putQuickly(pairs(prefix, 0, count, 'old'))
@@ -133,12 +134,13 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
 
   const actual = await stateOf(prefix)
   const changes: HistoryChange[] = []
-  for await (const change of other.history({ prefix }, { after })) if (change.key !== cursor) changes.push(change)
+  for await (const change of other.history({ prefix }, { after }))
+    if (!ofConsumer.includes(change.key)) changes.push(change)
   const listed = decreesIn(line)
   // The parliament answers, so also an interrupted command knows what it has written.
   expect(stderr).not.toContain('the outcome is unknown')
   const left = new Set<string>(undone.result?.leftOut.map(({ key }: { key: string }) => key))
-  const mayDiffer = new Set([cursor])
+  const mayDiffer = new Set(ofConsumer)
   for (const { decree, key, value } of changes) {
     if (foreign.has(decree)) {
       expected.set(key, value)

@@ -106,7 +106,7 @@ beforeAll(async () => {
     exactOptionalPropertyTypes: true,
     noUncheckedIndexedAccess: true,
     skipLibCheck: true,
-    target: 'es2023',
+    target: 'es2026',
     module: 'nodenext',
     types: ['node'],
     paths: { paxon: [join(BUILT, 'index.d.mts')], 'paxon/*': [join(BUILT, 'entries/*.d.mts')] },
