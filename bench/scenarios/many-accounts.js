@@ -13,7 +13,9 @@ const SLICES = 6
 
 /** @typedef {Awaited<ReturnType<typeof start>>} Parliament */
 
-/** @type {Record<string, { title: string, inFlight: number, call: (at: Parliament, n: number) => Promise<unknown> }>} */
+/**
+ * @type {Record<string, { title: string, inFlight: number, call: (at: Parliament, n: number) => Promise<unknown> }>}
+ */
 const CASES = {
   connect: { title: 'a connection of the newest account', inFlight: 1, call: (at) => visit(at, at.secret) },
   stranger: {

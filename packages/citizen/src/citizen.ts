@@ -675,8 +675,8 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Limits the memory that the keys with a prefix may take, so that they cannot fill the store. A write that would grow
    * them beyond the limit fails with `REFUSED_BY_LAW`; one that does not grow them always works. Up to 4,096 prefixes
-   * can have a limit, and a key counts towards each that it matches. The prefix's locks may take as much again, and so may
-   * the leases of each account that writes there.
+   * can have a limit, and a key counts towards each that it matches. The prefix's locks may take as much again, and so
+   * may the leases of each account that writes there.
    * @param bytes counted as in docs/reference/LIMITS.md; null removes the limit
    * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `FORBIDDEN` without the main secret; others as
    * {@link put}

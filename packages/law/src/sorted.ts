@@ -1,6 +1,8 @@
 export const compare = (a: string, b: string): number => (a < b ? -1 : a === b ? 0 : 1)
 
-/** Returns the index of the first item whose key is not below `key`, or the length. `items` are sorted by their keys. */
+/**
+ * Returns the index of the first item whose key is not below `key`, or the length. `items` are sorted by their keys.
+ */
 export function firstAtLeast<T>(items: readonly T[], key: string, keyOf: (item: T) => string): number {
   let from = 0
   for (let to = items.length; from < to;) {

@@ -2,8 +2,8 @@ import { join } from 'node:path'
 import { type Disk, finished, isFileError, writeText } from './disk/disk.ts'
 
 // Two lists in a priest's folder:
-// - `predecessors`: the parliaments that the priest's own has replaced, by `refound` or `adopt`. Their priests must stop
-//   if they return.
+// - `predecessors`: the parliaments that the priest's own has replaced, by `refound` or `adopt`. Their priests must
+//   stop if they return.
 // - `lifted`: the stops that an operator has lifted.
 //
 // Each file has one id in each line: first that of the parliament itself, since a folder may be used for another one

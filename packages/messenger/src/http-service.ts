@@ -16,7 +16,9 @@ export interface HttpConnection {
   readonly remote: string
   /** The number of response bytes buffered in this process. */
   readonly bufferedBytes: number
-  /** Whether the end of the other side's data has been read. `onClose` follows some iterations of the event loop later. */
+  /**
+   * Whether the end of the other side's data has been read. `onClose` follows some iterations of the event loop later.
+   */
   readonly hasEnded?: boolean
   /**
    * Stops the listener from closing this connection to make room for new ones. The service must limit how many it

@@ -487,6 +487,7 @@ inWholeBrowser(
           await shows('#pending', `${what}: It is under way`)
           expect(await page.locator('dialog').count()).toBe(0)
         })
+        // The outage must outlast a client's default deadline of 10 s. A correct page shows no event at that moment.
         await sleep(12_000)
       } finally {
         cluster.thaw()

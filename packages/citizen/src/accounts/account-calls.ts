@@ -293,7 +293,9 @@ class AccountCall {
     return { decree, stored: accounts.find((account) => account.name === name), totals }
   }
 
-  /** Reads all pages, without salts. `decree` and `changedAt` are those of the first page, and later pages may be newer. */
+  /**
+   * Reads all pages, without salts. `decree` and `changedAt` are those of the first page, and later pages may be newer.
+   */
   async #readAll() {
     const first = await this.#page({ from: '', ...HIDDEN })
     const pages = [first.accounts]

@@ -203,8 +203,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Applies an operation with a tag. A request for a lock has one record, that of its `lease` or `acquire`. The tag on its other
-   * operations only names that request.
+   * Applies an operation with a tag. A request for a lock has one record, that of its `lease` or `acquire`. The tag on
+   * its other operations only names that request.
    */
   private once(tag: Tag, operation: Operation, now: Moment, owner: string | null, carryOut: () => Answer): Answer {
     const { number, time } = now

@@ -14,7 +14,9 @@ export interface QuotaUse {
   readonly usedPercent: number
 }
 
-/** Returns the {@link QUOTAS_LISTED_MAX} fullest quotas, in their given order. Of equally full ones, it keeps the first. */
+/**
+ * Returns the {@link QUOTAS_LISTED_MAX} fullest quotas, in their given order. Of equally full ones, it keeps the first.
+ */
 export function fullestQuotas(quotas: readonly QuotaUse[]): readonly QuotaUse[] {
   if (quotas.length <= QUOTAS_LISTED_MAX) return quotas
   const percents = new Float64Array(quotas.map(({ usedPercent }) => usedPercent)).sort().slice(-QUOTAS_LISTED_MAX)

@@ -59,7 +59,9 @@ export interface FreeToken extends Omit<FreeLock, 'op' | 'lease'> {
   readonly op: 'freeToken'
   readonly all: boolean
 }
-/** Begins a lease and asks for a lock with it, from feature level 11 on. A failed or refused request leaves no lease. */
+/**
+ * Begins a lease and asks for a lock with it, from feature level 11 on. A failed or refused request leaves no lease.
+ */
 export interface Acquire extends Omit<GrantLease, 'op'>, Omit<LockRequest, 'op' | 'lease'> {
   readonly op: 'acquire'
   /** Whether the lease is a reader, as with `share`. */

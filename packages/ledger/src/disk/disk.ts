@@ -196,8 +196,8 @@ export async function writeText(disk: Disk, path: string, text: string): Promise
 }
 
 /**
- * Creates a missing folder, but not its parent. If somebody has moved a priest's folder and we made it again, `mv` would
- * put the moved one inside it.
+ * Creates a missing folder, but not its parent. If somebody has moved a priest's folder and we made it again, `mv`
+ * would put the moved one inside it.
  */
 export function makeSubfolder(disk: Disk, folder: string): void {
   if (disk.list(folder) === null && disk.list(dirname(folder)) !== null) disk.makeFolder(folder)

@@ -97,7 +97,7 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
   try {
     const exit = await asCitizen(call.values, async (citizen, signal, onServed) => {
       await prepared
-      // A standby may wait for months, and must not learn only then that it cannot take over.
+      // Check before waiting for the lock, or a standby would report a broken guard only when it has to take over.
       runner.requireGuard(call.program[0] ?? '')
       const held = await acquire(name, call, citizen, signal)
       if (held === null) return sayLocked(name, call)

@@ -247,8 +247,8 @@ function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
 
 /**
  * Returns the parliaments that the restored one replaces, whose priests stop if they meet it: the one whose state it
- * has, and those that have run on this machine. The last of these may be in a folder that was moved aside, if an earlier
- * `adopt` was cut off or is being redone.
+ * has, and those that have run on this machine. The last of these may be in a folder that was moved aside, if an
+ * earlier `adopt` was cut off or is being redone.
  *
  * A parliament that still has a president is not replaced, since this machine is then used for a rehearsal, or is a
  * clone.

@@ -35,7 +35,9 @@ export function replacedStop(me: Name, parliament: string, successor: string | n
   return { exit: EXIT_USAGE, why, id }
 }
 
-/** The stop names the state of the ledger, since a real move copies the folder once more after the original has ended. */
+/**
+ * The stop names the state of the ledger, since a real move copies the folder once more after the original has ended.
+ */
 export function cloneStop(me: Name, url: string, disk: Disk, folder: string): Stopped {
   const state = ledgerStateIn(disk, folder)
   const ledger = state === null || state === 'none' ? undefined : `${state.birth}, batch ${state.batch}`

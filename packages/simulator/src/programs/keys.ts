@@ -327,7 +327,9 @@ function isOfExpire(decree: number, { operations, keys }: StoreModel): boolean {
   return keys.changedBy(decree).get(condition.key)?.value === keys.after(decree - 1, condition.key)?.value
 }
 
-/** Limits the memory of these keys, so that some of their writes are refused halfway, or of the store or its records. */
+/**
+ * Limits the memory of these keys, so that some of their writes are refused halfway, or of the store or its records.
+ */
 function limit(program: Program, chance: Chance): Promise<unknown> {
   const { citizen, scene } = program
   const bytes = chance.happens(0.3) ? null : chance.integer(300, 1_500)

@@ -30,7 +30,8 @@ export function showUnderWay(status: HTMLElement, close: HTMLElement, isUnderWay
 }
 
 /**
- * Asks for confirmation of a destructive action, with the focus on Cancel. `what` names the write while it is under way.
+ * Asks for confirmation of a destructive action, with the focus on Cancel. `what` names the write while it is under
+ * way.
  * @param act resolves with a failure message, or null on success
  */
 export function askFirst(

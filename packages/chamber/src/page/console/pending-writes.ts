@@ -65,7 +65,10 @@ export async function sendWrite(what: string, write: () => Promise<string | null
   return failure
 }
 
-/** The message alone would not do: a refusal of the last attempt does not mention that an earlier one may have passed. */
+/**
+ * Returns an error's message, and says if the outcome is unknown. A refusal of the last attempt does not mention that
+ * an earlier one may have passed.
+ */
 function failureOf(error: unknown): string {
   if (!(error instanceof ParliamentError)) return messageOf(error)
   const why = error.code === 'CLOSED' ? GIVEN_UP : error.message
