@@ -1,3 +1,4 @@
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { MemoryNetwork, type PriestAnswer } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { Island } from '../../../testing/priest/island.ts'
@@ -50,6 +51,18 @@ test.each([
   succession.rejected('ws://beta:4701', REPLACED)
   await island.pass(1_000)
   expect(seen).toEqual(expected)
+})
+
+test('a priest refuses clients from the rejection on, and serves again if its own parliament answers there', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const citizen = citizenOf(island, ['alpha'], { learn: false })
+  await settled(island, citizen.put('k', 'v'))
+  const { priest } = island.host('alpha')
+  expect(priest.door.citizens.size).toBe(1)
+  priest.succession.rejected(priest.witnesses()[0], REPLACED)
+  expect(priest.door.citizens.size).toBe(0)
+  expect((await settled(island, citizen.get('k'))).value).toBe('v')
+  citizen.close()
 })
 
 async function stoppedPriest() {
