@@ -1,6 +1,6 @@
-import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { MemoryNetwork, type PriestAnswer } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.ts'
 import { Island } from '../../../testing/priest/island.ts'
 import { cloneStop, replacedStop, stopInForce } from '../src/data-folder/stops.ts'
 import { REPLACED, Succession, type SuccessionOptions, successorIn } from '../src/data-folder/succession.ts'
