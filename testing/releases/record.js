@@ -111,6 +111,7 @@ async function writeAll(citizen, part, { keys, tokens, prefixes }) {
   await writeKeys(citizen, part, keys)
   const { decree } = await citizen.transact({
     if: [{ key: `${part}/swapped`, below: 3 }],
+    ifRanges: [{ prefix: `${part}/none/`, count: 0, newest: 0 }],
     then: [{ put: `${part}/transacted`, value: '3' }],
   })
   keys[`${part}/transacted`] = { value: '3', version: decree }
@@ -133,6 +134,15 @@ async function countOnce(key, { keys, repeats }) {
   const answer = await (await fetch(`http://127.0.0.1:${port + 1}/v1/increment`, request)).json()
   keys[key] = { value: '1', version: answer.version }
   repeats.push({ request, answer })
+}
+
+/** Takes a lock over HTTP with an `Idempotency-Key`, and notes its token in `tokens`. */
+async function lockOnce(name, { tokens }) {
+  const body = JSON.stringify({ name, ttlMs: DAY_MS, value: 'ada' })
+  const request = { method: 'POST', headers: { 'Idempotency-Key': name }, body }
+  const answer = await fetch(`http://127.0.0.1:${port + 1}/v1/lock`, request)
+  assert.equal(answer.status, 200)
+  tokens[name] = (await answer.json()).token
 }
 
 /** Repeats a write until every priest has a snapshot and has cut its ledger. */
@@ -160,6 +170,7 @@ function storeKeys() {
     await writeFile(join(data, `${island}.backup`), citizen.backup())
     const inBackup = structuredClone(state)
     await writeAll(citizen, 'in-ledger', state)
+    await lockOnce('in-ledger/over-http', state)
     await countOnce('in-ledger/once', state)
     await untilRecorded(island, state.keys)
     return { [island]: { ...state, dates: datesSince(from) }, [`${island}.backup`]: inBackup }
@@ -191,7 +202,7 @@ async function writeAccounts(mainSecret, name, { keys, accounts, removed }) {
   const admin = connect(mainSecret)
   removed.push((await admin.accounts.add(`removed-${name}`, { read: [''] })).secret)
   await admin.accounts.remove(`removed-${name}`)
-  const settings = { read: ['cfg/'], write: [`${name}/`], rate: 1_000, bandwidth: 1_048_576 }
+  const settings = { read: ['cfg/'], write: [`${name}/`], rate: 1_000, bandwidth: 1_048_576, operate: true }
   const secrets = [(await admin.accounts.add(name, settings)).secret, (await admin.accounts.rotate(name)).secret]
   accounts.push({ name, ...settings, secrets })
   const [service, key] = [connect(secrets[0]), `${name}/chained`]

@@ -22,6 +22,7 @@ export const WITH_DATA: readonly Release[] = [
   { release: '0.10.0', level: 9 },
   { release: '0.11.0', level: 9 },
   { release: '0.15.0', level: 10 },
+  { release: '0.16.0', level: 11 },
 ]
 export const SINCE_BACKUPS: readonly Release[] = [
   { release: '1718b970', level: 3 },
