@@ -2,8 +2,8 @@ import { LEASE_TTL_MS_MIN } from '@paxon/law'
 import { stretch, stretched } from '@paxon/wire'
 import * as limits from './defaults-and-limits.ts'
 
-/** The client's network timeouts before scaling. `defaults-and-limits.ts` explains each. */
-const USUAL = {
+/** Returns the client's network timeouts before scaling. `defaults-and-limits.ts` explains each. */
+const usual = () => ({
   deadlineMs: limits.DEADLINE_MS,
   leaseTtlMs: limits.LEASE_TTL_MS,
   connectMsMax: limits.CONNECT_MS_MAX,
@@ -18,7 +18,7 @@ const USUAL = {
   marginMs: limits.MARGIN_MS,
   inTouchMs: limits.IN_TOUCH_MS,
   quickMs: limits.QUICK_MS,
-}
+})
 
 /**
  * The round trips allowed for connecting. TCP and the WebSocket upgrade need one each, which leaves one spare. With TLS
@@ -33,7 +33,7 @@ const LEASE_ROUND_TRIPS = 4 * 3
 
 /** Returns a citizen's timeouts in ms, scaled for the expected round trip. */
 export const timesFor = (roundTripMs: number) => ({
-  ...stretched(USUAL, roundTripMs),
+  ...stretched(usual(), roundTripMs),
   roundTripMs,
   connectMsMin: stretch(limits.CONNECT_MS_MIN, roundTripMs, CONNECT_ROUND_TRIPS),
   leaseTtlMsMin: stretch(LEASE_TTL_MS_MIN, roundTripMs, LEASE_ROUND_TRIPS),

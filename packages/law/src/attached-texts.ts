@@ -1,3 +1,4 @@
+import { drawable } from './drawn-limits.ts'
 import { decodeUtf8, encodeUtf8Into } from './encoding.ts'
 import { byteCount, encodeJson, type JsonTail, jsonLength } from './plain-json.ts'
 
@@ -21,7 +22,7 @@ const HEAD_BYTES = 4
 /** The maximum nesting depth of a string in an operation, an answer or an event. */
 const DEPTH_MAX = 3
 /** Minimum lengths at which attaching pays off: for any string, and for one that contains quotes. */
-const LONG_CHARS = 1_024
+let LONG_CHARS = 1_024
 const QUOTED_CHARS = 32
 
 export const isAttachedForm = (bytes: Uint8Array): boolean => bytes[bytes.length - 1] === MARK
@@ -125,3 +126,7 @@ export function parseAttached(bytes: Uint8Array): unknown {
   if (part === bytes || fillIn(json, bytes, part.length)) return json
   throw new SyntaxError('the attached texts do not fit their JSON')
 }
+
+drawable((draw) => {
+  LONG_CHARS = draw('LONG_CHARS', LONG_CHARS)
+})

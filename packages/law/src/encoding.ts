@@ -1,3 +1,5 @@
+import { drawable } from './drawn-limits.ts'
+
 /**
  * Encodes numbers, strings and JSON as bytes. This package also runs in browsers and is compiled without Node or DOM
  * types, so the globals that it uses are declared here.
@@ -78,7 +80,7 @@ export class ByteWriter {
 }
 
 /** The approximate chunk size for writing a large state, small enough that no chunk takes long. */
-export const PIECE_BYTES = 64 * 1024
+export let PIECE_BYTES = 64 * 1024
 
 export function joined(pieces: Iterable<Uint8Array>): Uint8Array {
   const all = [...pieces]
@@ -271,3 +273,7 @@ function textEnd(json: Uint8Array, from: number, text: string): number {
   while (at < length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1
   return at
 }
+
+drawable((draw) => {
+  PIECE_BYTES = draw('PIECE_BYTES', PIECE_BYTES)
+})

@@ -1,5 +1,6 @@
 // The limits of the key-value store. They affect the law's answers, so all priests must have the same ones, and a
 // change needs a new feature level. docs/reference/LIMITS.md lists those that users meet.
+import { drawable } from './drawn-limits.ts'
 
 /** The longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1_024
@@ -16,9 +17,9 @@ export const SHORT_TRANSACTION_SIZE_MAX = 128
 export const RANGE_KEYS_MAX = 10_000
 
 /** The most entries in one answer to a list. */
-export const LIST_ENTRIES_MAX = 10_000
+export let LIST_ENTRIES_MAX = 10_000
 /** The maximum number of leases in one renewal. */
-export const RENEWED_MAX = 1_000
+export let RENEWED_MAX = 1_000
 
 /** The smallest memory limit: with less, hardly a value would fit. */
 export const MEMORY_MAX_LEAST = 1024 * 1024
@@ -86,3 +87,8 @@ export const RECORDS_BYTES_MOST = 2 * 1024 * 1024 * 1024
 export const LEASE_RECORDS_BYTES_MAX = 8 * 1024 * 1024
 /** The longest answer that such a record keeps, in characters of JSON. */
 export const KEPT_RESULT_CHARS_MAX = 4_096
+
+drawable((draw) => {
+  LIST_ENTRIES_MAX = draw('LIST_ENTRIES_MAX', LIST_ENTRIES_MAX)
+  RENEWED_MAX = draw('RENEWED_MAX', RENEWED_MAX)
+})

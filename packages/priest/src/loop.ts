@@ -1,4 +1,4 @@
-import type { DecreeOutcome } from '@paxon/law'
+import { type DecreeOutcome, drawable } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type {
@@ -110,12 +110,12 @@ const SLEEP_MS_MAX = 200
  */
 const REST_MS_MAX = 250
 /** The most bytes in a page, which is one batch of decrees sent to a peer that is catching up. */
-const PAGE_BYTES = 1024 * 1024
+let PAGE_BYTES = 1024 * 1024
 /**
  * The most decrees in one batch for a peer that is catching up. A byte limit alone would not bound the count, since
  * olive-days have no bytes, and a network frame holds at most RUN_MAX decrees.
  */
-const PAGE_DECREES = 16_384
+let PAGE_DECREES = 16_384
 
 /**
  * The event loop of a priest, which connects the core, the ledger, the messenger and the law. Everything that happens
@@ -506,3 +506,8 @@ export class PriestLoop {
     this.sleep()
   }
 }
+
+drawable((draw) => {
+  PAGE_BYTES = draw('PAGE_BYTES', PAGE_BYTES)
+  PAGE_DECREES = draw('PAGE_DECREES', PAGE_DECREES)
+})

@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 
 /*
@@ -31,31 +32,31 @@ export const RESERVED_PART = 1 / 4
  * How many lease renewals and connectivity checks per citizen may use the reserved capacity at once. Any more are
  * treated as ordinary reads.
  */
-export const VITAL_MAX = 64
+export let VITAL_MAX = 64
 
 /** Maximum unanswered requests per citizen or forwarding priest. */
-export const OPEN_REQUESTS_MAX = 16_384
+export let OPEN_REQUESTS_MAX = 16_384
 
 /**
  * Maximum bytes of unanswered requests per citizen, so that one cannot crowd out the others. The last request may
  * exceed it.
  */
-export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
+export let CITIZEN_BYTES_MAX = 16 * 1024 * 1024
 
 /**
  * Maximum bytes of forwarded requests in the send buffer to the president. Votes and heartbeat answers wait in the same
  * buffer. Without this limit, a slow network could delay them until the president resigns.
  */
-export const FORWARDED_BYTES_MAX = 256 * 1024
+export let FORWARDED_BYTES_MAX = 256 * 1024
 
 /**
  * A citizen's reads are not forwarded while its expected and unread answers exceed this many bytes. This is far enough
  * below REPLIES_BYTES_MAX to fit one more answer of maximum size, plus the replies to its writes, lease renewals and
  * connectivity checks.
  */
-export const READS_BYTES_MAX = 2 * 1024 * 1024
+export let READS_BYTES_MAX = 2 * 1024 * 1024
 /** Above this many bytes of unread replies, a requester gets errors instead of answers. */
-export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
+export let REPLIES_BYTES_MAX = 4 * 1024 * 1024
 /** Above this many bytes of unread replies, a citizen is disconnected. */
 export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** If all citizens' unread replies total more than this, those with the most are disconnected. */
@@ -64,20 +65,20 @@ export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
  * Memory limit for the changes sent to watches in one iteration of the priest's loop. The same limit applies to the
  * replies that are left for the next iteration.
  */
-export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
+export let UNSENT_BYTES_MAX = 16 * 1024 * 1024
 
 /** Maximum turns at keys that a president holds or queues, in all and for one client. Further callers get none. */
-export const TURNS_MAX = 1_024
-export const CLIENT_TURNS_MAX = 128
+export let TURNS_MAX = 1_024
+export let CLIENT_TURNS_MAX = 128
 /** Maximum keys and ranges of those turns together, in all and for one client. */
-export const TURN_SPANS_MAX = 32_768
-export const CLIENT_TURN_SPANS_MAX = 4_096
+export let TURN_SPANS_MAX = 32_768
+export let CLIENT_TURN_SPANS_MAX = 4_096
 /** Maximum number and bytes of the writes that wait for turns. One more ends the turns that it would wait for. */
-export const PARKED_MAX = 4_096
-export const PARKED_BYTES_MAX = 8 * 1024 * 1024
+export let PARKED_MAX = 4_096
+export let PARKED_BYTES_MAX = 8 * 1024 * 1024
 
 /** A request queued behind others for this many ms counts as delayed by load. */
-export const DELAYED_MS = 250
+export let DELAYED_MS = 250
 
 /** Approximate size of a reply without its body. */
 const REPLY_HEAD_BYTES = 128
@@ -114,3 +115,20 @@ export const repliesUnread = (priest: string): ParliamentError =>
 
 export const diskFull = (priest: string): ParliamentError =>
   new ParliamentError('DISK_FULL', `${priest} takes no petitions: the disks of too many priests are nearly full`)
+
+drawable((draw) => {
+  VITAL_MAX = draw('VITAL_MAX', VITAL_MAX)
+  OPEN_REQUESTS_MAX = draw('OPEN_REQUESTS_MAX', OPEN_REQUESTS_MAX)
+  CITIZEN_BYTES_MAX = draw('CITIZEN_BYTES_MAX', CITIZEN_BYTES_MAX)
+  FORWARDED_BYTES_MAX = draw('FORWARDED_BYTES_MAX', FORWARDED_BYTES_MAX)
+  READS_BYTES_MAX = draw('READS_BYTES_MAX', READS_BYTES_MAX)
+  REPLIES_BYTES_MAX = draw('REPLIES_BYTES_MAX', REPLIES_BYTES_MAX)
+  UNSENT_BYTES_MAX = draw('UNSENT_BYTES_MAX', UNSENT_BYTES_MAX)
+  TURNS_MAX = draw('TURNS_MAX', TURNS_MAX)
+  CLIENT_TURNS_MAX = draw('CLIENT_TURNS_MAX', CLIENT_TURNS_MAX)
+  TURN_SPANS_MAX = draw('TURN_SPANS_MAX', TURN_SPANS_MAX)
+  CLIENT_TURN_SPANS_MAX = draw('CLIENT_TURN_SPANS_MAX', CLIENT_TURN_SPANS_MAX)
+  PARKED_MAX = draw('PARKED_MAX', PARKED_MAX)
+  PARKED_BYTES_MAX = draw('PARKED_BYTES_MAX', PARKED_BYTES_MAX)
+  DELAYED_MS = draw('DELAYED_MS', DELAYED_MS)
+})

@@ -8,12 +8,11 @@ import type { MessageAfterSync, MessageAtOnce } from './messages.ts'
 import type { Birth, Identity, Name } from './names.ts'
 import type { LedgerRecord } from './records.ts'
 import type { Bounds, Timing } from './timeouts-and-limits.ts'
+import { STALLED_RECORDS_MAX } from './timeouts-and-limits.ts'
 import { NOTHING_IN_TRANSIT, type TransitOf } from './transit.ts'
 
 /** Cap on tracked connected peers. Beyond it, the earliest to connect is forgotten. */
 const CONNECTED_MAX = 64
-/** How many records may wait for a stalled disk. */
-const STALLED_RECORDS_MAX = 16
 
 /**
  * State shared by the parts of a legislator: identity, time, ballots, and the current step's effects. All records and

@@ -1,4 +1,5 @@
-const CAPACITY_MIN = 64
+import { CAPACITY_MIN } from './timeouts-and-limits.ts'
+
 const CAPACITY_MAX = 65_536
 /** The table grows only if more than `1 / FILLED_MIN` of its slots are in use. */
 const FILLED_MIN = 8

@@ -72,3 +72,40 @@ export const BOUNDS: Bounds = {
   lagBytes: 32 * 1024 * 1024,
   inquiries: 10_000,
 }
+
+/**
+ * Rate limit: how many costly requests from one priest are answered per heartbeat interval. These are NextBallots, and
+ * BeginBallots above the promised ballot. Each costs a disk write or resends all votes.
+ */
+export let REQUESTS_PER_BEAT_MAX = 8
+/** How often, at most, a follower reports its ledger's progress to the other followers, ms. */
+export let REPORT_MS = 250
+/** How many records may wait for a stalled disk. */
+export let STALLED_RECORDS_MAX = 16
+/** A candidate that lacks more passed decrees than this leaves the presidency to a priest with a fuller ledger. */
+export let DECREES_LEARNT_MAX = 64
+/** Rounds of heartbeats that confirm reads may overlap only if the last few took at least this many ms each. */
+export let SLOW_ROUND_MS = 10
+/** The maximum number of those rounds in flight. */
+export let ROUNDS_MAX = 16
+/** The bytes of decrees that a new president may have in flight, and the least to which flow control lowers that. */
+export let BYTES_AT_FIRST = 128 * 1024
+export let BYTES_AT_LEAST = 64 * 1024
+/** The first size of a table of decree numbers, a power of two. */
+export let CAPACITY_MIN = 64
+
+/**
+ * Gives the thresholds above the values that `draw` returns for their names and current values. Only the simulator and
+ * the search call it, so that their short runs cross them.
+ */
+export function drawThresholds(draw: (name: string, value: number) => number): void {
+  REQUESTS_PER_BEAT_MAX = draw('REQUESTS_PER_BEAT_MAX', REQUESTS_PER_BEAT_MAX)
+  REPORT_MS = draw('REPORT_MS', REPORT_MS)
+  STALLED_RECORDS_MAX = draw('STALLED_RECORDS_MAX', STALLED_RECORDS_MAX)
+  DECREES_LEARNT_MAX = draw('DECREES_LEARNT_MAX', DECREES_LEARNT_MAX)
+  SLOW_ROUND_MS = draw('SLOW_ROUND_MS', SLOW_ROUND_MS)
+  ROUNDS_MAX = draw('ROUNDS_MAX', ROUNDS_MAX)
+  BYTES_AT_FIRST = draw('BYTES_AT_FIRST', BYTES_AT_FIRST)
+  BYTES_AT_LEAST = draw('BYTES_AT_LEAST', BYTES_AT_LEAST)
+  CAPACITY_MIN = draw('CAPACITY_MIN', CAPACITY_MIN)
+}

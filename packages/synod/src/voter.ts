@@ -4,13 +4,8 @@ import type { DecreeLog } from './decrees/decree-log.ts'
 import type { LegislatorContext } from './legislator-context.ts'
 import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.ts'
 import type { Identity, Name } from './names.ts'
+import { REQUESTS_PER_BEAT_MAX } from './timeouts-and-limits.ts'
 import { isOnItsWay } from './transit.ts'
-
-/**
- * Rate limit: how many costly requests from one priest are answered per heartbeat interval. These are NextBallots, and
- * BeginBallots above the promised ballot. Each costs a disk write or resends all votes.
- */
-const REQUESTS_PER_BEAT_MAX = 8
 
 interface SentLastVote {
   readonly ballot: Ballot

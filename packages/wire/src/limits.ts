@@ -1,4 +1,5 @@
 /** Limits of frames and of what they carry. docs/reference/LIMITS.md lists those that users meet. */
+import { drawable } from '@paxon/law'
 
 /** The maximum size of a frame between priests. */
 export const PEER_FRAME_BYTES_MAX = 16 * 1024 * 1024
@@ -22,9 +23,9 @@ export const EVENT_ROOM_BYTES = 100
  * A priest keeps a copy of the store for a paged read until 60 s after the last page. After this long without a page, a
  * slow reader reads one key to keep that copy alive.
  */
-export const KEEP_STATE_MS = 20_000
+export let KEEP_STATE_MS = 20_000
 /** The maximum number of keys that one turn holds below feature level 11. */
-export const TURN_KEYS_MAX = 32
+export let TURN_KEYS_MAX = 32
 /** The most keys and ranges that one turn holds from then on, and the bytes of their JSON together. */
 export const WIDE_TURN_KEYS_MAX = 2_048
 export const TURN_RANGES_MAX = 16
@@ -38,10 +39,16 @@ export const LEASES_NAMED_MAX = 10_000
  * connection's window is at least `WINDOW_BYTES`.
  */
 export const ALL_WATCHES = 0
-export const WINDOW_BYTES = 128 * 1024
+export let WINDOW_BYTES = 128 * 1024
 
 /**
  * With less free disk space, a priest refuses new writes. Duplicates the ledger's reserve, which browsers cannot
  * import.
  */
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024
+
+drawable((draw) => {
+  KEEP_STATE_MS = draw('KEEP_STATE_MS', KEEP_STATE_MS)
+  TURN_KEYS_MAX = draw('TURN_KEYS_MAX', TURN_KEYS_MAX)
+  WINDOW_BYTES = draw('WINDOW_BYTES', WINDOW_BYTES)
+})

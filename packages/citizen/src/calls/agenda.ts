@@ -1,8 +1,9 @@
+import { drawable } from '@paxon/law'
 import type { NumberMap } from '@paxon/synod'
 import type { Call } from './call.ts'
 
 /** How far ahead one scan of all calls looks, in ms. */
-const HORIZON_MS = 100
+let HORIZON_MS = 100
 
 /**
  * Finds the calls whose timeout, retry or deadline has come. In an outage, one of thousands of pending calls expires in
@@ -65,3 +66,7 @@ export class Agenda {
     }
   }
 }
+
+drawable((draw) => {
+  HORIZON_MS = draw('HORIZON_MS', HORIZON_MS)
+})

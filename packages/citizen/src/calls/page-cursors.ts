@@ -1,6 +1,7 @@
+import { drawable } from '@paxon/law'
 import { Premise } from '../premises.ts'
 
-const CURSORS_MAX = 256
+let CURSORS_MAX = 256
 
 /**
  * The premises of the latest cursors that `page` has returned to a citizen. A cursor cannot name its parliament, since
@@ -19,3 +20,7 @@ export class Cursors {
     if (this.#known.size > CURSORS_MAX) this.#known.delete(oldest)
   }
 }
+
+drawable((draw) => {
+  CURSORS_MAX = draw('CURSORS_MAX', CURSORS_MAX)
+})

@@ -1,11 +1,11 @@
-import { EARLIER_MAX } from '@paxon/law'
+import { drawable, EARLIER_MAX } from '@paxon/law'
 import type { Call, KeyWrite, OwnSession } from './call.ts'
 
 /** The open writes of each key or prefix, in the order of their calls. */
 type Writers = Map<string, Call[]>
 
 /** The most prefixes by which one write is ordered, since each costs a scan of all open writes. */
-const PREFIXES_MAX = 4
+let PREFIXES_MAX = 4
 
 /** Replaces too many prefixes by the one that they share, which keeps the order with at least the same writes. */
 export function withFewPrefixes(writes: readonly KeyWrite[]): readonly KeyWrite[] {
@@ -109,3 +109,7 @@ function insert(calls: Call[], call: Call): void {
   if (at === calls.length - 1) calls.push(call)
   else if (calls[at] !== call) calls.splice(at + 1, 0, call)
 }
+
+drawable((draw) => {
+  PREFIXES_MAX = draw('PREFIXES_MAX', PREFIXES_MAX)
+})

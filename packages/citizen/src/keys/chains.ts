@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { PetitionId } from '../calls/call.ts'
 import type { Stored } from '../calls/law-calls.ts'
 
@@ -5,12 +6,12 @@ import type { Stored } from '../calls/law-calls.ts'
 // docs/internals/PROTOCOL.md explains why that is safe.
 
 /** The most updates in one chain. */
-const UPDATES_MAX = 32
+let UPDATES_MAX = 32
 /**
  * The maximum total characters of the values in one pipeline of updates. It limits the waste when another client writes
  * the key first, which makes the whole pipeline fail.
  */
-const CHARS_MAX = 64 * 1024
+let CHARS_MAX = 64 * 1024
 
 /** A key's state as of a decree. */
 export type KeyState = Stored & Basis & { readonly decree: number }
@@ -120,3 +121,8 @@ export class Chain<Member> {
     this.#chars += write.to.value.length
   }
 }
+
+drawable((draw) => {
+  UPDATES_MAX = draw('UPDATES_MAX', UPDATES_MAX)
+  CHARS_MAX = draw('CHARS_MAX', CHARS_MAX)
+})

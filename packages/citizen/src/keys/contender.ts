@@ -1,4 +1,4 @@
-import { attachedQuestion, EMPTY_QUESTION } from '@paxon/law'
+import { attachedQuestion, drawable, EMPTY_QUESTION } from '@paxon/law'
 import { decodeTurnAnswer, fitTurn, isThenable } from '@paxon/wire'
 import type { Caller } from '../calls/caller.ts'
 import { inTurn } from '../deadline.ts'
@@ -16,7 +16,7 @@ const SPARE_MS = 100
  * How long a function may hold up this citizen's next call on the same key. After this the next one starts anyway,
  * since the function may be hung, or waiting for that next call.
  */
-const HOLD_UP_MS = 1_000
+let HOLD_UP_MS = 1_000
 
 export interface ContenderParts extends BudgetParts {
   readonly calls: Caller
@@ -252,3 +252,7 @@ export class Contender {
     calls.inquiry(() => EMPTY_QUESTION, limits, Boolean).catch(() => {})
   }
 }
+
+drawable((draw) => {
+  HOLD_UP_MS = draw('HOLD_UP_MS', HOLD_UP_MS)
+})

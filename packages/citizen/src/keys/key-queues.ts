@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { Era } from '../premises.ts'
 import { Chain, type KeyState, type SentWrite } from './chains.ts'
 
@@ -5,7 +6,7 @@ import { Chain, type KeyState, type SentWrite } from './chains.ts'
  * After this many calls, or after a chain, the next call in a queue reads its key instead of starting from the previous
  * call's result. The read leaves a short gap for writers that have no turn, such as a loop around `cas`.
  */
-const CALLS_PER_READ = 5
+let CALLS_PER_READ = 5
 
 /** An update's place in a chain, in which each update builds on the unanswered write of its predecessor. */
 export interface Following {
@@ -180,3 +181,7 @@ function extendChain(queue: Queue): void {
 const firstOf = ({ places }: Queue): Place | undefined => places.values().next().value
 
 const isBehind = (place: Place): boolean => place.queue.places.has(place) && firstOf(place.queue) !== place
+
+drawable((draw) => {
+  CALLS_PER_READ = draw('CALLS_PER_READ', CALLS_PER_READ)
+})

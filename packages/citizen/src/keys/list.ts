@@ -1,4 +1,4 @@
-import { attachedQuestion, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
+import { attachedQuestion, drawable, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
 import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.ts'
 import type { Caller } from '../calls/caller.ts'
@@ -170,7 +170,7 @@ export interface ListReader {
  * How often to refresh the priest's snapshot, which expires after a minute without requests. Refreshes happen only
  * between entries, so a short interval leaves the reader nearly a minute for each entry.
  */
-const REFRESH_MS = 1_000
+let REFRESH_MS = 1_000
 
 /** Yields all entries, page by page, without reading ahead. */
 async function* listEntries(
@@ -210,3 +210,7 @@ export function list(reader: ListReader, what: KeyRange, options: ListOptions = 
   checkListOptions('list', options, OF_PAGE)
   return listEntries(reader, what, restingOn(options, [reader.calls.cursors.premiseOf((options as PageOptions).after)]))
 }
+
+drawable((draw) => {
+  REFRESH_MS = draw('REFRESH_MS', REFRESH_MS)
+})

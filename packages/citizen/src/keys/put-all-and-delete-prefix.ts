@@ -1,4 +1,4 @@
-import { UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { drawable, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { badRequest, checkOptionsOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { needsAttaching } from '../calls/body-forms.ts'
 import { checkKeys, checkText, type LawCalls } from '../calls/law-calls.ts'
@@ -36,8 +36,8 @@ export interface PrefixDeleted {
 }
 
 /** Limits on `putAll`'s writes in flight, which leave capacity for the citizen's other calls. */
-const WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
-const CHARS_AT_ONCE = 1024 * 1024
+let WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
+let CHARS_AT_ONCE = 1024 * 1024
 
 type Pairs = Iterable<readonly [key: string, value: string]>
 
@@ -190,3 +190,8 @@ const halfway = (error: unknown, done: string): unknown =>
         cause: error,
       })
     : error
+
+drawable((draw) => {
+  WRITES_AT_ONCE = draw('WRITES_AT_ONCE', WRITES_AT_ONCE)
+  CHARS_AT_ONCE = draw('CHARS_AT_ONCE', CHARS_AT_ONCE)
+})

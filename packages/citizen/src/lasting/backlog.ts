@@ -1,10 +1,10 @@
-import type { KeyChange } from '@paxon/law'
+import { drawable, type KeyChange } from '@paxon/law'
 import { cursorOf, placeOf } from '@paxon/wire'
 import type { WatchEvent } from '../watches/watch-event.ts'
 
 /** A backlog stops reading ahead at this many changes, or characters of values. */
-export const BACKLOG_CHANGES = 4_096
-const BACKLOG_CHARS = 4 * 1024 * 1024
+export let BACKLOG_CHANGES = 4_096
+let BACKLOG_CHARS = 4 * 1024 * 1024
 
 /**
  * A consumer's position: it has handled everything up to `cursor`, and `count` changes of the next decree.
@@ -145,3 +145,8 @@ function countThatFits(changes: readonly KeyChange[], size: Size): number {
 
 const itemsOf = (event: WatchEvent): readonly KeyChange[] =>
   event.kind === 'seen' ? [] : event.kind === 'state' ? event.entries : event.changes
+
+drawable((draw) => {
+  BACKLOG_CHANGES = draw('BACKLOG_CHANGES', BACKLOG_CHANGES)
+  BACKLOG_CHARS = draw('BACKLOG_CHARS', BACKLOG_CHARS)
+})

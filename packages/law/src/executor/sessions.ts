@@ -1,3 +1,4 @@
+import { drawable } from '../drawn-limits.ts'
 import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.ts'
 import { type Answered, KeptAnswers, VOID } from './kept-answers.ts'
 import { isOwner } from './owner.ts'
@@ -13,7 +14,7 @@ export type { Answered }
 /** The maximum number of open sessions. Opening another evicts the least recently used one. */
 export const SESSIONS_MAX = 10_000
 /** The maximum number of unacknowledged answers in a session. Further petitions are refused with SESSION_FULL. */
-export const UNACKED_ANSWERS_MAX = 1_024
+export let UNACKED_ANSWERS_MAX = 1_024
 /**
  * A session is full once its kept answers reach this size. The last answer may exceed it, since a law's answers have no
  * size limit.
@@ -270,3 +271,7 @@ function* piecesOf(sessions: readonly SavedSession[]): Generator<Uint8Array, und
   }
   yield writer.done()
 }
+
+drawable((draw) => {
+  UNACKED_ANSWERS_MAX = draw('UNACKED_ANSWERS_MAX', UNACKED_ANSWERS_MAX)
+})

@@ -1,3 +1,4 @@
+import { drawable } from '../drawn-limits.ts'
 import { ACQUIRE_LEVEL, FIRST_LEVEL, PACKED_RECORDS_LEVEL } from '../feature-level.ts'
 import { KEPT_RESULT_CHARS_MAX, LEASE_RECORDS_BYTES_MAX, RECORD_MS, RECORDS_BYTES_MAX } from '../limits.ts'
 import type { Answer, LimitAnswer } from '../operations/answers.ts'
@@ -17,7 +18,7 @@ import { type IdempotencyRecord, PackedRecords, packedBytesOf } from './packed-r
 /** Expiry times are rounded up to this, so that a steady stream of records needs one sweep a second. */
 const STEP_MS = 1_000
 /** The most records that one sweep looks at. */
-const SWEPT_MAX = 20_000
+let SWEPT_MAX = 20_000
 
 /** From `PACKED_RECORDS_LEVEL` on, a caller adds a record only while its own take less than this times the free room. */
 const SHARE = 3
@@ -276,3 +277,7 @@ function answerIn(result: string, operation: Operation): object {
   const answer: { readonly ok?: boolean } = JSON.parse(result)
   return operation.op === 'cas' && answer.ok ? { ...answer, value: operation.to } : answer
 }
+
+drawable((draw) => {
+  SWEPT_MAX = draw('SWEPT_MAX', SWEPT_MAX)
+})

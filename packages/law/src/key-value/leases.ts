@@ -1,3 +1,4 @@
+import { drawable } from '../drawn-limits.ts'
 import { isOwner } from '../executor/owner.ts'
 import { LOCK_MODES_LEVEL } from '../feature-level.ts'
 import { invariant } from '../invariant.ts'
@@ -516,10 +517,14 @@ function placeAmong(names: readonly string[], name: string): number {
 }
 
 /** The size limit of the `unshared` cache. It is small because the cache's memory is not counted. */
-const UNSHARED_MAX = 256
+let UNSHARED_MAX = 256
 const SHARED = 'shared'
 const AFTER_ALL_KEYS = '\uffff'.repeat(KEY_BYTES_MAX + 1)
 const NO_LOCKS: readonly string[] = []
 
 /** Estimates a lease's memory. Its owner's name is a separate string, with a 24-byte header. */
 export const leaseBytes = (owner: string | null): number => LEASE_BYTES + (owner === null ? 0 : 24 + memoryOf(owner))
+
+drawable((draw) => {
+  UNSHARED_MAX = draw('UNSHARED_MAX', UNSHARED_MAX)
+})

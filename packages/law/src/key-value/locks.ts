@@ -1,3 +1,4 @@
+import { drawable } from '../drawn-limits.ts'
 import { invariant } from '../invariant.ts'
 import { PERMITS_MAX } from '../limits.ts'
 import { type Holder, type LockState, WAITING_SHOWN_MAX } from '../operations/lease-operations.ts'
@@ -49,7 +50,7 @@ const NOBODY: Lock = { holders: [], waiting: 0 }
  * The most new locks that are kept unsorted, in `young`. Copying or listing must first move them into the sorted tree,
  * so this bounds that cost.
  */
-const YOUNG_MAX = 256
+let YOUNG_MAX = 256
 
 /**
  * Tracks each lock's holders, and decides in which order readers and writers get it. `Leases` ensures that a lease
@@ -376,3 +377,7 @@ export function appended<T>(list: readonly T[], item: T): readonly T[] {
   own.push(item)
   return own
 }
+
+drawable((draw) => {
+  YOUNG_MAX = draw('YOUNG_MAX', YOUNG_MAX)
+})

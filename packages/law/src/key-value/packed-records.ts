@@ -1,3 +1,4 @@
+import { drawable } from '../drawn-limits.ts'
 import { decodeUtf8, encodeUtf8Into, INTEGER_BYTES, readInteger, utf8Length, writeInteger } from '../encoding.ts'
 import { FINGERPRINT_CHARS, ONCE_ID_CHARS, type Tag } from '../operations/idempotency.ts'
 import { AddressIndex } from './address-index.ts'
@@ -31,7 +32,7 @@ const RESULT = LENGTH + 2
 const DELETED = 0xffff
 /** The bit of the field `LENGTH` that holds `isOfLease`. */
 const OF_LEASE = 0x8000
-const CHUNK_BYTES = 64 * 1024
+let CHUNK_BYTES = 64 * 1024
 
 /** Consecutive records. An *address* is `number * CHUNK_BYTES` plus a record's offset. */
 interface Chunk {
@@ -284,3 +285,7 @@ function readTag(bytes: Uint8Array, from: number, to: number): string {
   }
   return String.fromCharCode(...codes)
 }
+
+drawable((draw) => {
+  CHUNK_BYTES = draw('CHUNK_BYTES', CHUNK_BYTES)
+})

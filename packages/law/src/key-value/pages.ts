@@ -1,4 +1,5 @@
 import { attachedBytes, encodeAttached } from '../attached-texts.ts'
+import { drawable } from '../drawn-limits.ts'
 import { ByteWriter, digitsOf, encodeUtf8 } from '../encoding.ts'
 import { LIST_ENTRIES_MAX, RENEWED_MAX } from '../limits.ts'
 import type { RenewedLease } from '../operations/lease-operations.ts'
@@ -11,7 +12,7 @@ import { isBefore } from './key-order.ts'
 /** Paginates the answers that may be too long for one message. */
 
 /** The size limit of a list page or a renewal's answer. A page has at least one entry, even if that exceeds it. */
-export const PAGE_BYTES_MAX = 1024 * 1024
+export let PAGE_BYTES_MAX = 1024 * 1024
 
 export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean, room = PAGE_BYTES_MAX): Uint8Array {
   const limit = Math.min(range.limit ?? LIST_ENTRIES_MAX, LIST_ENTRIES_MAX)
@@ -96,3 +97,7 @@ function encodePage<T>(
   writer.bytes(encodeUtf8(end(isCut ? last : null)))
   return writer.done()
 }
+
+drawable((draw) => {
+  PAGE_BYTES_MAX = draw('PAGE_BYTES_MAX', PAGE_BYTES_MAX)
+})

@@ -1,4 +1,4 @@
-import type { DecreeOutcome } from '@paxon/law'
+import { type DecreeOutcome, drawable } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { Decree, Effects, RollChange } from '@paxon/synod'
 import { rollChangeBy } from './roll-conversions.ts'
@@ -26,8 +26,8 @@ const LONG_DECREE_BYTES = 2_048
  * While more decrees or bytes than this are queued, the law keeps applying them even after its time slice has ended.
  * Otherwise the queue of a slow law could grow without bound.
  */
-const WAITING_MAX = 65_536
-const WAITING_BYTES_MAX = 64 * 1024 * 1024
+let WAITING_MAX = 65_536
+let WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 /** Starts a time slice. @returns a function to call before each decree, which returns whether the slice is over */
 export function beginSlice(clock: Clock): (next: Decree) => boolean {
@@ -111,3 +111,8 @@ export class ApplyQueue {
     return rolls
   }
 }
+
+drawable((draw) => {
+  WAITING_MAX = draw('WAITING_MAX', WAITING_MAX)
+  WAITING_BYTES_MAX = draw('WAITING_BYTES_MAX', WAITING_BYTES_MAX)
+})

@@ -1,4 +1,4 @@
-import type { DecreeOutcome } from '@paxon/law'
+import { type DecreeOutcome, drawable } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -41,8 +41,8 @@ interface PassedDecree {
  * passed decrees cannot be read from the ledger until a later write marks them as passed. Normally that is only a few
  * MiB: less than twice what may be in flight.
  */
-const RECENT_MAX = 16_384
-const RECENT_BYTES_MAX = 128 * 1024 * 1024
+let RECENT_MAX = 16_384
+let RECENT_BYTES_MAX = 128 * 1024 * 1024
 
 /** Restores a law from its last agreed snapshot and applies the decrees that follow, at startup or in a rebuild. */
 export class Replay {
@@ -156,3 +156,8 @@ const missing = (number: number): ParliamentError =>
     'LEDGER_FAILED',
     `decree ${number} is missing from the ledger, although its records say that it is there`,
   )
+
+drawable((draw) => {
+  RECENT_MAX = draw('RECENT_MAX', RECENT_MAX)
+  RECENT_BYTES_MAX = draw('RECENT_BYTES_MAX', RECENT_BYTES_MAX)
+})

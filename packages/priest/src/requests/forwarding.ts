@@ -1,4 +1,4 @@
-import { isOwner } from '@paxon/law'
+import { drawable, isOwner } from '@paxon/law'
 import { type Brand, type Identity, type Name, parseBallot, type Vouch } from '@paxon/synod'
 import {
   BadFrame,
@@ -156,7 +156,7 @@ const IDS_KEPT = 32_768
  * Reads from a forwarding priest wait while more than this many bytes to it are unsent. All its clients share that
  * connection, so a backlog delays them all. Applies only while many replies are being sent.
  */
-const LINK_UNREAD_BYTES_MAX = 256 * 1024
+let LINK_UNREAD_BYTES_MAX = 256 * 1024
 
 /**
  * Another priest that forwards its citizens' requests to this one. An iteration's replies are normally sent back
@@ -237,3 +237,7 @@ export class ForwardingPriest implements Requester {
     this.bytes = 0
   }
 }
+
+drawable((draw) => {
+  LINK_UNREAD_BYTES_MAX = draw('LINK_UNREAD_BYTES_MAX', LINK_UNREAD_BYTES_MAX)
+})

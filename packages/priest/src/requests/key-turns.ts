@@ -1,4 +1,4 @@
-import { type KeySpan, KeySpans, spanOfKey, spanOfRange, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { drawable, type KeySpan, KeySpans, spanOfKey, spanOfRange, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { encodeTurnWaiting, type Petition, type TurnRequest } from '@paxon/wire'
 import {
@@ -18,7 +18,7 @@ import type { PendingRequest } from './request.ts'
  * A session that asks for no turn, such as a loop around `cas`, loses against every turn. After this many losses it
  * gets one unasked, in case it tries again. Calls that ask do so after two.
  */
-const LOSSES_MAX = 3
+let LOSSES_MAX = 3
 /** An unasked turn lasts this many times as long as the turn before it, since its caller may have to read first. */
 const UNASKED_FACTOR = 3
 
@@ -321,3 +321,7 @@ function merged(spans: readonly KeySpan[]): Iterable<KeySpan> {
 const idOf = ({ owner }: PendingRequest, id: number): string => `${id} ${owner ?? ''}`
 
 const halfTimeOf = ({ deadline, message }: PendingRequest): number => deadline - message.left / 2
+
+drawable((draw) => {
+  LOSSES_MAX = draw('LOSSES_MAX', LOSSES_MAX)
+})

@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import { READS_BYTES_MAX } from '../request-limits.ts'
 import type { Requester } from '../requester.ts'
 import { hasUnread } from '../scheduler.ts'
@@ -5,8 +6,8 @@ import { type Life, uniqueNumbers } from './forwarding.ts'
 import { type PendingRequest, turnAskedBy } from './request.ts'
 
 /** Assumed sizes of a list page and of any other answer, until the citizen has received one. */
-const FIRST_PAGE_BYTES = 512 * 1024
-const FIRST_ANSWER_BYTES = 16 * 1024
+let FIRST_PAGE_BYTES = 512 * 1024
+let FIRST_ANSWER_BYTES = 16 * 1024
 
 interface ReadWindow {
   /** The number that identifies this citizen to other priests. */
@@ -84,3 +85,8 @@ function kindOf({ message: asked }: PendingRequest): 'firstPage' | 'laterPage' |
   if (asked.type !== 'inquiry') return 'other'
   return asked.copy !== undefined ? 'laterPage' : asked.keep === true ? 'firstPage' : 'other'
 }
+
+drawable((draw) => {
+  FIRST_PAGE_BYTES = draw('FIRST_PAGE_BYTES', FIRST_PAGE_BYTES)
+  FIRST_ANSWER_BYTES = draw('FIRST_ANSWER_BYTES', FIRST_ANSWER_BYTES)
+})

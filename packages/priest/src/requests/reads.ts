@@ -1,5 +1,5 @@
 import type { Answered, Unanswered } from '@paxon/law'
-import { encodeAccountPage } from '@paxon/law'
+import { drawable, encodeAccountPage } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer, encodeTurnGranted } from '@paxon/wire'
@@ -26,13 +26,13 @@ import {
 /**
  * With at least this many watchers, their periodic reads are batched for `GATHERING_MS` to share one heartbeat round.
  */
-const GATHERING_WATCHERS_MIN = 16
-const GATHERING_MS = 50
+let GATHERING_WATCHERS_MIN = 16
+let GATHERING_MS = 50
 /**
  * With at least this many watchers, `GATHERING_MS` is doubled. That saves a seventh of the cost of serving many idle
  * watchers; a longer wait saves no more.
  */
-const FLEET_WATCHERS_MIN = 256
+let FLEET_WATCHERS_MIN = 256
 
 /**
  * Handles the requests that are answered from the law without a decree.
@@ -340,3 +340,9 @@ export class Reads {
     this.open.fail(request, isUnknown ? parliamentBehind(me, core.knownTo, seen) : lawBehind(me, law, seen))
   }
 }
+
+drawable((draw) => {
+  GATHERING_WATCHERS_MIN = draw('GATHERING_WATCHERS_MIN', GATHERING_WATCHERS_MIN)
+  GATHERING_MS = draw('GATHERING_MS', GATHERING_MS)
+  FLEET_WATCHERS_MIN = draw('FLEET_WATCHERS_MIN', FLEET_WATCHERS_MIN)
+})

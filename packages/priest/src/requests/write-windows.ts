@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { Client } from '../scheduler.ts'
 import { becomesDecree, type PendingRequest } from './request.ts'
 
@@ -5,7 +6,7 @@ import { becomesDecree, type PendingRequest } from './request.ts'
  * How many bytes of writes a client may have in flight while other clients read. This holds for write latencies up to
  * WINDOW_MS; at twice that latency, the limit doubles.
  */
-const WRITE_WINDOW_BYTES = 128 * 1024
+let WRITE_WINDOW_BYTES = 128 * 1024
 const WINDOW_MS = 8
 /**
  * Bytes added to each write's size to account for its fixed cost. With this value a 4 kB write counts about five times
@@ -18,9 +19,9 @@ const READER_MS = 1_000
  * The lowest write latency is measured over the last two periods of this length. Older values are dropped, since the
  * network may have become slower.
  */
-const PERIOD_MS = 2_000
+let PERIOD_MS = 2_000
 /** A full window of forwarded writes is taken to be parked after this many ms, plus twice the lowest write latency. */
-const PARKED_AFTER_MS = 100
+let PARKED_AFTER_MS = 100
 
 /** A client's writes in flight that were sent from `since` to `sentAt`. */
 interface Window {
@@ -94,3 +95,9 @@ export class WriteWindows {
     else quickest.ms = Math.min(quickest.ms, ms)
   }
 }
+
+drawable((draw) => {
+  WRITE_WINDOW_BYTES = draw('WRITE_WINDOW_BYTES', WRITE_WINDOW_BYTES)
+  PERIOD_MS = draw('PERIOD_MS', PERIOD_MS)
+  PARKED_AFTER_MS = draw('PARKED_AFTER_MS', PARKED_AFTER_MS)
+})

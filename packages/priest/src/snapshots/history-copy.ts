@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { Birth } from '@paxon/synod'
 import type { Log } from '../logging/log.ts'
 import { type Held, startsIn } from './snapshot-messages.ts'
@@ -6,7 +7,7 @@ import { type Held, startsIn } from './snapshot-messages.ts'
 export const HISTORY_BYTES = 64 * 1024 * 1024
 
 /** Maximum time in ms that a joining priest spends replaying old decrees before it can vote. */
-export const REPLAY_MS_MAX = 10_000
+export let REPLAY_MS_MAX = 10_000
 
 /**
  * A new priest skips replaying old decrees if they exceed both of these limits, and the snapshot also exceeds `bytes`.
@@ -150,3 +151,7 @@ function isFutile(start: number, newest: number, { lists, historyBytes }: CopyFa
     return Math.min(from.bytesAfter - to.bytesAfter, to.bytes) > FUTILE_REPLAY.bytes
   })
 }
+
+drawable((draw) => {
+  REPLAY_MS_MAX = draw('REPLAY_MS_MAX', REPLAY_MS_MAX)
+})

@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { isArriving, type Name, type TransitOf } from '@paxon/synod'
@@ -40,7 +41,7 @@ interface Transfer {
 /** While waiting for a chunk, how often to check whether data is arriving, in ms. */
 const LOOK_MS = 100
 /** Retry delay in ms after a disk error, or while no peer has the snapshot. */
-const RETRY_MS = 5_000
+let RETRY_MS = 5_000
 /** A request for a nonexistent snapshot, which makes a priest of any release answer with its snapshot list. */
 const LIST_WANTED: PieceWanted = { kind: 'wanted', number: 0, digest: '0'.repeat(32), offset: 0 }
 
@@ -250,3 +251,7 @@ export class SnapshotReceiver {
     return snapshots.some((info) => info.agreed && info.number === number && info.digest === digest)
   }
 }
+
+drawable((draw) => {
+  RETRY_MS = draw('RETRY_MS', RETRY_MS)
+})

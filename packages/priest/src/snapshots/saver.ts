@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { messageOf } from '@paxon/wire'
@@ -48,7 +49,7 @@ const WORK_COUNTS = 16
  * Once the ledger has grown by this much during a save, the saver stops pausing between chunks. The ledger cannot be
  * truncated until the snapshot is done, and heavy writes can grow it ten times as fast as a pausing saver writes.
  */
-const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
+let LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
 /**
  * Writes snapshots of the law while decrees continue to be applied. It serializes and writes one chunk at a time and
@@ -205,3 +206,7 @@ export class SnapshotSaver {
     this.begin()
   }
 }
+
+drawable((draw) => {
+  LEDGER_LEAD_BYTES = draw('LEDGER_LEAD_BYTES', LEDGER_LEAD_BYTES)
+})

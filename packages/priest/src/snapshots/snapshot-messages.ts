@@ -1,3 +1,4 @@
+import { drawable } from '@paxon/law'
 import type { SnapshotInfo } from '@paxon/ledger'
 import { BadFrame } from '@paxon/wire'
 import { SNAPSHOTS } from '../carrier.ts'
@@ -52,7 +53,7 @@ export type SnapshotPart = Held | PieceWanted | Piece
  * Maximum size of a snapshot chunk. It is kept below that of a batch of missed decrees, so that votes on the same
  * connection are not delayed.
  */
-export const PIECE_BYTES_MAX = 512 * 1024
+export let PIECE_BYTES_MAX = 512 * 1024
 
 /**
  * Maximum length of a snapshot list. A priest has fewer: the last two agreed ones, two awaiting agreement, and those
@@ -149,3 +150,7 @@ function readNumber(bytes: Buffer, at: number): number {
   if (!Number.isSafeInteger(number)) throw new BadFrame('a carried part about snapshots has a number above 2^53 - 1')
   return number
 }
+
+drawable((draw) => {
+  PIECE_BYTES_MAX = draw('PIECE_BYTES_MAX', PIECE_BYTES_MAX)
+})

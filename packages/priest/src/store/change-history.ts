@@ -2,6 +2,7 @@ import {
   type Change,
   changesByNote,
   type DecreeOutcome,
+  drawable,
   isBuiltInLaw,
   type KeyChange,
   KeyValueLaw,
@@ -36,9 +37,9 @@ export interface PastSource {
 export type NoStretch = 'later' | 'cut' | 'damaged'
 
 /** Approximate bytes per read of the history: decrees, and the records of what they changed. */
-export const STRETCH_BYTES = 256 * 1024
+export let STRETCH_BYTES = 256 * 1024
 /** Maximum bytes of recent decrees cached in memory while a watch is behind. */
-export const LATEST_BYTES_MAX = 8 * 1024 * 1024
+export let LATEST_BYTES_MAX = 8 * 1024 * 1024
 /** Approximate V8 overhead per decree. */
 const DECREE_BYTES = 100
 
@@ -47,7 +48,7 @@ const NO_CHANGES: readonly Change[] = []
  * While there are no watches, the last applied decree is not cached if it is larger than this. Caching it would keep
  * its whole network frame in memory.
  */
-const UNWATCHED_BYTES_MAX = 64 * 1024
+let UNWATCHED_BYTES_MAX = 64 * 1024
 
 /** Records a note of what each decree changed, and reconstructs earlier changes from the ledger and these notes. */
 export class ChangeHistory {
@@ -237,3 +238,9 @@ function stretchOf(after: number, decrees: readonly Decree[], notes: readonly Ui
   }
   return { after, to: number, changed }
 }
+
+drawable((draw) => {
+  STRETCH_BYTES = draw('STRETCH_BYTES', STRETCH_BYTES)
+  LATEST_BYTES_MAX = draw('LATEST_BYTES_MAX', LATEST_BYTES_MAX)
+  UNWATCHED_BYTES_MAX = draw('UNWATCHED_BYTES_MAX', UNWATCHED_BYTES_MAX)
+})

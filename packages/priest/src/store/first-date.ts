@@ -1,8 +1,8 @@
-import { readDate } from '@paxon/law'
+import { drawable, readDate } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 
-const READ_BYTES = 16 * 1024
+let READ_BYTES = 16 * 1024
 /** The search gives up after this many bytes, since decrees from before feature level 6 have no dates. */
 const SEARCH_BYTES_MAX = 1024 * 1024
 
@@ -47,3 +47,7 @@ export class FirstDate {
     })
   }
 }
+
+drawable((draw) => {
+  READ_BYTES = draw('READ_BYTES', READ_BYTES)
+})

@@ -1,11 +1,11 @@
-import { hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
+import { drawable, hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { isEmptyQuestion } from '../rights/rules.ts'
 
 /** A copy is kept for this many ms after its last use. */
-export const COPY_MS = 60_000
+export let COPY_MS = 60_000
 /** Bounds only the time for scanning the copies, since `dropCostly` bounds their memory. */
-export const COPIES_MAX = 1_024
+export let COPIES_MAX = 1_024
 
 interface Copy {
   readonly law: KeyValueLaw
@@ -133,3 +133,8 @@ export class KeptCopies {
     this.byNumber.delete(oldest.number)
   }
 }
+
+drawable((draw) => {
+  COPY_MS = draw('COPY_MS', COPY_MS)
+  COPIES_MAX = draw('COPIES_MAX', COPIES_MAX)
+})

@@ -1,4 +1,4 @@
-import { isBefore, type SavedKey, SnapshotKeys } from '@paxon/law'
+import { drawable, isBefore, type SavedKey, SnapshotKeys } from '@paxon/law'
 import { isTemporaryError, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import { FairQueue, ROUND_BYTES, type Scheduler } from '../scheduler.ts'
@@ -19,7 +19,7 @@ export interface PastStatesOptions extends PastSource {
  */
 export const PAST_HOLD_MS = 60_000
 /** Approximate size of one event's keys and values, in characters. */
-const EVENT_CHARS = 16 * 1024
+let EVENT_CHARS = 16 * 1024
 
 interface Source {
   readonly number: number
@@ -209,3 +209,7 @@ export class PastStates {
     return bytes
   }
 }
+
+drawable((draw) => {
+  EVENT_CHARS = draw('EVENT_CHARS', EVENT_CHARS)
+})

@@ -1,13 +1,13 @@
 import type { DecreeLog } from '../decrees/decree-log.ts'
 import type { LegislatorContext } from '../legislator-context.ts'
+import { DECREES_LEARNT_MAX } from '../timeouts-and-limits.ts'
 import { Wait } from '../transit.ts'
 
 /**
  * A candidate gives up after a timeout without progress. Fetching passed decrees counts as progress only within these
- * limits: how many it lacks, and for how many election timeouts. A priest further behind should leave the presidency to
- * one with a fuller ledger.
+ * limits: `DECREES_LEARNT_MAX`, and so many election timeouts. A priest further behind should leave the presidency
+ * to one with a fuller ledger.
  */
-const DECREES_LEARNT_MAX = 64
 const LEARNING_ELECTIONS_MAX = 2
 
 /** Timestamps of the current ballot, in monotonic ms. `President` updates them but never reads them. */

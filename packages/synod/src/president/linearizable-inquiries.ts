@@ -5,16 +5,11 @@ import type { Event, Tag, Vouch } from '../events.ts'
 import { invariant } from '../invariant.ts'
 import type { LegislatorContext } from '../legislator-context.ts'
 import type { Roll } from '../membership/rolls-in-force.ts'
+import { ROUNDS_MAX, SLOW_ROUND_MS } from '../timeouts-and-limits.ts'
 import type { President } from './president.ts'
 
-/**
- * A round is a heartbeat exchange that confirms reads. Rounds may overlap only if each of the last `ROUNDS_JUDGED` took
- * at least this many ms.
- */
-const SLOW_ROUND_MS = 10
+/** A round is a heartbeat exchange that confirms reads. Rounds overlap only if so many in a row were slow. */
 const ROUNDS_JUDGED = 4
-/** The maximum number of rounds in flight. */
-const ROUNDS_MAX = 16
 
 /** A batch of inquiries (reads) that one heartbeat confirms. */
 interface Round {
