@@ -16,6 +16,11 @@ export const RIGHTS = [
     test: [RIGHTS_TEST, 'nothing of a refused transaction is carried out'],
   },
   {
+    name: 'hello-to-stranger',
+    edit: ['packages/messenger/src/secret/verify-outgoing.ts', " || !connection.remote.startsWith('wss:')", ''],
+    test: ['packages/messenger/test/secret/first-frame.test.ts', 'has not proved the secret gets no first frame'],
+  },
+  {
     name: 'team-as-priest',
     edit: [
       'packages/messenger/src/secret/verify-incoming.ts',

@@ -255,5 +255,6 @@ export const godMessage: fc.Arbitrary<GodMessage> = fc.oneof(
 
 export const proofMessage: fc.Arbitrary<ProofMessage> = fc.oneof(
   hex(32).map((nonce) => ({ type: 'challenge' as const, nonce })),
+  hex(32).map((nonce) => ({ type: 'challenge' as const, nonce, room: 768 })),
   hex(64).map((mac) => ({ type: 'proof' as const, mac })),
 )

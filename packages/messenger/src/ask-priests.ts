@@ -13,6 +13,7 @@ import {
   versionRefusalText,
 } from '@paxon/wire'
 import type { Clock } from './clocks.ts'
+import { dialAndSend } from './first-frame.ts'
 import type { DialFailure, Network } from './network.ts'
 
 // What is needed to query individual priests, each over its own connection. Such queries need no majority.
@@ -121,7 +122,9 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
     done({ ...answer, ...why })
   }
   const dial = { url, record, door: 'citizen', timeoutMs: leftMs(), maxFrameBytes: PEER_FRAME_BYTES_MAX } as const
-  let hangUp = network.dial(dial, (connection, failure) => {
+  const hello: CitizenRequest = { type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }
+  const firstFrame = () => encodeRequests(request === undefined ? [hello] : [hello, request()])
+  let hangUp = dialAndSend(network, dial, firstFrame, (connection, failure) => {
     if (connection === null) return end(causeOf(failure))
     hangUp = () => connection.close(1000, 'done')
     stopTimer()
@@ -143,8 +146,6 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
           isOtherVersion: true,
         }),
       })
-    connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }]))
-    if (request !== undefined) connection.send(encodeRequests([request()]))
   })
   // `network.dial` applies `timeoutMs` twice: to connecting, then to authenticating. This timer limits the two
   // together.

@@ -2,6 +2,7 @@
 export * from './ask-priests.ts'
 export * from './clocks.ts'
 export * from './connection-rate-limit.ts'
+export { dialAndSend } from './first-frame.ts'
 export type * from './http-service.ts'
 export { LogLimit } from './log-limit.ts'
 export * from './memory/hub.ts'

@@ -15,7 +15,7 @@ export interface CloseReason {
  * loop iteration in which it gets the connection. No handler is called synchronously from a method.
  */
 export interface Connection {
-  /** The address of the other side, for logs. */
+  /** The address of the other side. At the dialling end it is a URL, with `wss:` only if TLS has verified the host. */
   readonly remote: string
   /**
    * The authentication nonce in the dialler's request, not validated. Null if there was none, and at the dialling end.
@@ -100,6 +100,11 @@ export interface DialOptions {
   readonly nonce?: string
   /** The PEM certificates of the authorities to trust for `wss://`, instead of Node's built-in ones. */
   readonly authorities?: readonly string[] | undefined
+  /**
+   * @internal Called at most once, before the dial ends, if the first frame can travel with the proof of the secret.
+   * @returns that frame, which is then sent; null if it has more than `bytesMax` bytes
+   */
+  readonly earlyFrame?: (bytesMax: number) => FrameParts | null
 }
 
 /** A handle for a main secret (one with all rights). The object stays the same while the secret is accepted. */

@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { utf8 } from './bytes.ts'
 import { BadFrame, decodeFrame, encodeFrame, type FrameParts, SUBPROTOCOL } from './frame.ts'
-import { onFirstUse, parseHeadAs } from './schemas.ts'
+import { numberSchema, onFirstUse, parseHeadAs } from './schemas.ts'
 import { object } from './without-eval.ts'
 
 /**
@@ -13,7 +13,9 @@ const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * byte
 
 export const NONCE_BYTES = 16
 const nonceSchema = hex(NONCE_BYTES)
-const challengeSchema = () => object({ type: z.literal('challenge'), nonce: nonceSchema })
+/** With `room`, the listener keeps a frame of up to that many bytes behind the proof, and reads it if the proof holds. */
+const challengeSchema = () =>
+  object({ type: z.literal('challenge'), nonce: nonceSchema, room: numberSchema.optional() })
 export const TAG_BYTES = 16
 /** A dialler adds the `tag` of its secret, so that the listener need not try every secret that it accepts. */
 const proofSchema = () => object({ type: z.literal('proof'), mac: hex(32), tag: hex(TAG_BYTES).optional() })

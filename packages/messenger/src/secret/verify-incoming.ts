@@ -22,6 +22,8 @@ type Proof = Extract<ProofMessage, { type: 'proof' }>
 
 /** How many bytes an unauthenticated connection may send. */
 export const UNPROVED_BYTES_MAX = 1_024
+/** How many of those bytes a citizen's first frame may have. The rest is for its proof and the frames' headers. */
+const EARLY_BYTES_MAX = 768
 /** Unauthenticated connections per endpoint. One more evicts the oldest, so idle ones cannot lock out valid clients. */
 export const UNPROVED_MAX = 64
 /**
@@ -94,6 +96,8 @@ export class VerifyingDoor implements Door {
    * until they have closed.
    */
   private readonly unproved = new Map<Connection, () => void>()
+  /** The frames that have followed a proof while it is checked, as when the priest first catches up with the accounts. */
+  private readonly early = new Map<Connection, Uint8Array[]>()
   /** Open authenticated connections, each with a function that unregisters it from its secret. */
   private readonly proved = new Map<Connection, () => void>()
 
@@ -114,7 +118,7 @@ export class VerifyingDoor implements Door {
   }
 
   onConnection(connection: Connection): void {
-    const { clock, randomHex, proofMs } = this.options
+    const { name, clock, randomHex, proofMs } = this.options
     this.endOldestIfFull()
     this.unproved.set(
       connection,
@@ -129,7 +133,8 @@ export class VerifyingDoor implements Door {
     if (!isNonce(nonce)) return this.refuse(connection, { code: CLOSE.BAD_FRAME, reason: 'the nonce is not valid' })
     const listenerNonce = randomHex(NONCE_BYTES)
     connection.onFrame = (frame) => this.receiveProof(connection, nonce, listenerNonce, frame)
-    connection.send(encodeProofMessage({ type: 'challenge', nonce: listenerNonce }))
+    const offer = name === 'citizen' && { room: EARLY_BYTES_MAX }
+    connection.send(encodeProofMessage({ type: 'challenge', nonce: listenerNonce, ...offer }))
   }
 
   onEnded(connection: Connection): void {
@@ -140,8 +145,9 @@ export class VerifyingDoor implements Door {
   private receiveProof(connection: Connection, diallerNonce: string, listenerNonce: string, frame: Uint8Array): void {
     const { name, door } = this.options
     const message = tryDecode(decodeProofMessage, frame)
-    // Ignore further frames: each connection gets one authentication attempt.
-    connection.onFrame = () => {}
+    // No further frame is read as a proof: each connection gets one authentication attempt.
+    this.early.set(connection, [])
+    connection.onFrame = (next) => this.early.get(connection)?.push(next)
     const refuse = (reason: string) => this.refuse(connection, { code: CLOSE.BAD_FRAME, reason })
     if (message instanceof BadFrame) return refuse(message.message)
     if (message.type !== 'proof') return refuse(`unexpected ${message.type}`)
@@ -201,6 +207,7 @@ export class VerifyingDoor implements Door {
     if (!this.unproved.has(connection)) return
     if (secret.isRevoked) return this.refuse(connection, WRONG_SECRET)
     if (this.proved.size >= door.maxConnections) return this.refuse(connection, FULL)
+    const early = this.early.get(connection) ?? []
     this.forget(connection)
     const release = secret.hold(() => connection.close(SECRET_REPLACED.code, SECRET_REPLACED.reason))
     this.proved.set(connection, release)
@@ -209,6 +216,7 @@ export class VerifyingDoor implements Door {
     connection.send(encodeProofMessage({ type: 'proof', mac }))
     if (secret.name === null) door.onConnection(connection, secret)
     else door.onNamedConnection?.(connection, secret.name, secret)
+    for (const frame of early) connection.onFrame(frame)
   }
 
   private refuse(connection: Connection, reason: CloseReason): void {
@@ -232,6 +240,7 @@ export class VerifyingDoor implements Door {
   private forget(connection: Connection): void {
     this.unproved.get(connection)?.()
     this.unproved.delete(connection)
+    this.early.delete(connection)
   }
 }
 

@@ -66,7 +66,10 @@ export function dialVerified(given: VerifiedDialOptions, options: DialOptions, d
     else if (message.type === 'challenge' && listenerNonce === null) {
       listenerNonce = message.nonce
       proofs.make(facts('dialler', message.nonce), (mac) =>
-        proofs.tag((tag) => connection.send(encodeProofMessage({ type: 'proof', mac, tag }))),
+        proofs.tag((tag) => {
+          connection.send(encodeProofMessage({ type: 'proof', mac, tag }))
+          sendEarly(connection, message.room)
+        }),
       )
     } else if (message.type === 'proof' && listenerNonce !== null) {
       connection.onFrame = (next) => heldFrames.push(next)
@@ -81,6 +84,12 @@ export function dialVerified(given: VerifiedDialOptions, options: DialOptions, d
     } else refuse(`unexpected ${message.type}`)
   }
 
+  /** The listener has not proved the secret yet. Without TLS it could be anybody, and must learn nothing. */
+  function sendEarly(connection: Connection, room: number | undefined): void {
+    if (settled || room === undefined || !connection.remote.startsWith('wss:')) return
+    const frame = options.earlyFrame?.(room)
+    if (frame) connection.send(frame)
+  }
   function facts(role: ProofRole, nonce: string) {
     return { door, role, diallerNonce, listenerNonce: nonce }
   }
