@@ -122,4 +122,9 @@ export const DURABILITY = [
     ],
     test: ['packages/priest/test/roll/sole-seat.heavy.test.ts', 'is not left alone with a damaged ledger'],
   },
+  {
+    name: 'unrelated-backup-replaced',
+    edit: ['packages/parliament/src/output/backup-target.ts', 'comesFrom(parliament, old)', 'true'],
+    test: ['packages/parliament/test/backup-target.heavy.test.ts', 'and not that of an unrelated one'],
+  },
 ]

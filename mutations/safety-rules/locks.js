@@ -152,6 +152,24 @@ export const LOCKS = [
     test: ['packages/citizen/test/keys/write-options.test.ts', 'names the form that works'],
   },
   {
+    name: 'starts-unguarded',
+    edit: [
+      'packages/parliament/src/running/command-runner.ts',
+      'if (guard?.failure !== null) throw new CannotRun',
+      'if (!guard) throw new CannotRun',
+    ],
+    test: ['packages/parliament/test/processes/commands-that-run.test.ts', 'at its start lets no command start'],
+  },
+  {
+    name: 'runs-on-unguarded',
+    edit: [
+      'packages/parliament/src/running/command-runner.ts',
+      'this.wasUnguarded = !this.isEnding\n    this.end()',
+      '',
+    ],
+    test: ['packages/parliament/test/processes/commands-that-run.test.ts', 'later ends the command of'],
+  },
+  {
     name: 'equal-key-expires',
     edit: ['packages/citizen/src/plans/sync-plan.ts', "!('lifetime' in entry) && ", ''],
     test: ['packages/parliament/test/citizens/plans.heavy.test.ts', 'finds the keys that expire'],

@@ -153,6 +153,11 @@ export const RIGHTS = [
     test: [HTTP_TEST, 'is not relayed to a watch'],
   },
   {
+    name: 'deleted-secret-works',
+    edit: ['packages/parliament/src/reloading/reread.ts', 'return polls >= POLLS_UNTIL_GONE', 'return false'],
+    test: ['packages/parliament/test/secret-files.test.ts', 'takes its access away at the third poll'],
+  },
+  {
     name: 'revived-secret',
     edit: ['packages/god/src/backup/write-island.ts', 'secrets === undefined && !old.isComplete', 'false'],
     test: ['packages/god/test/backup/replaced.heavy.test.ts', 'does not come back unasked'],
