@@ -33,7 +33,7 @@ const OFFERED = [
 const OPAQUE = new Set([
   ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost', 'Pages'],
   ...['ErrorCode', 'PriestStatus', 'GodHello', 'Founding', 'FoundingStatus', 'RollState', 'Name', 'Address'],
-  ...['Optional', 'IslandWriterOptions', 'Access'],
+  ...['Optional', 'IslandWriterOptions', 'Access', 'Bounds'],
 ])
 
 /** A parsed file of declarations. */
@@ -89,7 +89,7 @@ export function libraryPage(): string {
 function summaryLine(name: string, { doc }: Found) {
   const [lead] = docBlocks(doc.replace(/(?:^|\s)@(?:param|returns|throws|example)\b.*/s, ''))
   if (lead === undefined) throw new Error(`${name} needs a docstring.`)
-  return `- \`${name}\`: ${lead.split('\n')[0]}`
+  return `- \`${name}\`: ${lead.split(/\n|(?<=\.) (?=[A-Z])/)[0]}`
 }
 
 function blocksOf(name: string, found: Found): string[] {

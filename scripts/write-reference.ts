@@ -102,7 +102,8 @@ function helpOf(commands: readonly Command[], shared: readonly Row[], hasExample
   })
   const examples = commands.flatMap(({ examples }) => examples).map(([call, what]) => `parliament ${call}  # ${what}`)
   return [
-    commands.map(usageOf).join('\n'),
+    // An argument that several commands of the section have is described only at the first.
+    [...new Set(commands.flatMap(usageOf))].join('\n'),
     own.length === 0 ? '' : table(labelled),
     common.length === 0 ? '' : `[Common flags](#common-flags): ${groups.join('; ')}.`.replace(': for', ' for'),
     hasExamples ? ['```sh', ...examples, '```'].join('\n') : '',
@@ -111,7 +112,7 @@ function helpOf(commands: readonly Command[], shared: readonly Row[], hasExample
 
 function usageOf({ usage, program, describe, args = {} }: Command) {
   const lines = Object.entries(args).map(([name, what]) => `  - \`${name}\`: ${plain(what)}`)
-  return [`- \`parliament ${[usage, program ?? []].flat().join(' ')}\`: ${plain(describe)}.`, ...lines].join('\n')
+  return [`- \`parliament ${[usage, program ?? []].flat().join(' ')}\`: ${plain(describe)}.`, ...lines]
 }
 
 function flagRows({ settings, aliases = {} }: Command) {
