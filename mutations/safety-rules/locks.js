@@ -1,6 +1,8 @@
 import { pastFault } from './entries.js'
 
 const RENEWER = 'packages/citizen/src/locks/lease-renewer.ts'
+const ACQUISITION = 'packages/citizen/src/locks/acquisition.ts'
+const ACQUISITION_TEST = 'packages/citizen/test/locks/acquisition.heavy.test.ts'
 const KEEPER = 'packages/priest/src/store/lease-keeper.ts'
 const KEEPER_TEST = 'packages/priest/test/store/lease-keeper.test.ts'
 const LEASES_TEST = 'packages/priest/test/store/leases.heavy.test.ts'
@@ -13,6 +15,11 @@ export const LOCKS = [
     name: 'lease-counted-from-answer',
     edit: [RENEWER, 'lease.renewedAt = sentAt', 'lease.renewedAt = momentOf(this.#clock)'],
     test: [LOCKS_TEST, 'the answer to its last renewal was slow'],
+  },
+  {
+    name: 'acquired-lock-counted-from-answer',
+    edit: [ACQUISITION, 'new KeptLease(id, ttl, sentAt,', 'new KeptLease(id, ttl, momentOf(calls.clock),'],
+    test: [ACQUISITION_TEST, 'however late its answer was'],
   },
   {
     name: 'unconfirmed-renewal',

@@ -80,7 +80,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry, vital()))
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
-  const locks = new LockTaker(calls, clock, leases, watches)
+  const locks = new LockTaker(calls, clock, leases, watches, randomHex)
   lastSeen.onForgotten(() => leases.parliamentReplaced())
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)

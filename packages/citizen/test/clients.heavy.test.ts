@@ -28,7 +28,7 @@ test('a client is listed with its entry, its counts, its watches and its locks, 
   await settled(billing.acquire('billing/run', { ttlMs: 3_600_000 }))
   await settled(billing.put('billing/a', 'x'.repeat(500)))
   await expect(settled(billing.get('other'))).rejects.toMatchObject({ code: 'FORBIDDEN' })
-  expect((await ask()).clients[0]).toMatchObject({ recent: { writes: 3, refusals: 1 } })
+  expect((await ask()).clients[0]).toMatchObject({ recent: { writes: 2, refusals: 1 } })
   const others = island.names.filter((name) => name !== follower.name)
   for (const name of others) island.host(name).priest.setPresent(false)
   const { clients, untold } = await ask()

@@ -56,8 +56,8 @@ export interface LawCalls {
   outageSince(time: number): ParliamentError | null
   /** The present eras, which end when the citizen switches to another parliament, as `followRestore` allows. */
   eras(): Eras
-  /** The feature level of the parliament's store, as far as this client knows. */
-  storeLevel(): number
+  /** The feature level of the parliament's store. Until a priest has reported it, `assumed`: by default the latest. */
+  storeLevel(assumed?: number): number
 }
 
 /** A key's value and version. In TypeScript, checking either one for null narrows both. */

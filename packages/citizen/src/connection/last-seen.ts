@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, LATEST_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL } from '@paxon/law'
 import type { ParliamentError } from '@paxon/wire'
 import type { Eras } from '../premises.ts'
 
@@ -37,9 +37,9 @@ export class LastSeen {
     return this.#decree
   }
 
-  /** The highest feature level that a priest has reported for the store; the latest before the first report. */
-  get storeLevel(): number {
-    return this.#storeLevel ?? LATEST_LEVEL
+  /** The highest feature level that a priest has reported for the store; null before the first report. */
+  get storeLevel(): number | null {
+    return this.#storeLevel
   }
 
   /** Records a priest's welcome. Any law but the built-in one, even a subclass of it, is at best a store of level 1. */

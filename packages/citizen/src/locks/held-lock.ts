@@ -5,6 +5,7 @@ import { onAbort } from '../calls/sending-and-retries.ts'
 import { LockTakenError } from '../errors.ts'
 import { momentOf, msSince } from '../moment.ts'
 import { PREMISES, type Premises } from '../premises.ts'
+import type { LockReply } from './acquisition.ts'
 import { type Claim, type KeptLease, LOST_AFTER } from './lease-renewer.ts'
 
 /** A lock that this program holds. */
@@ -99,6 +100,11 @@ export class OwnPlace implements Claim {
   /** Returns a signal that shows whether the lock is lost at this moment. Unlike `signal`, it does not abort later. */
   get lossSignal(): AbortSignal {
     return this.isLost ? AbortSignal.abort(this.#whyLost) : new AbortController().signal
+  }
+
+  answered({ decree, token }: LockReply): void {
+    if (token === null) this.queuedIn = decree
+    else this.grant(token)
   }
 
   grant(token: number): void {

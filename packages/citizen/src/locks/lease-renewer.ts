@@ -59,6 +59,11 @@ export interface Claim {
   lost(why: ParliamentError): void
 }
 
+/** A lease that may exist and hold a lock, but that is not kept alive, as when its id is not known. */
+export interface UnknownLease {
+  end(limits: CallOptions): Promise<unknown>
+}
+
 const REPLACED = 'the parliament was replaced, as by a restore'
 
 /** A lease is renewed after this fraction of its TTL, so three renewals may fail before it counts as lost. */
@@ -96,6 +101,7 @@ const LAPSED_MAX = 100
  * time. So the citizen counts a lease as lost before the parliament can expire it and hand its locks to somebody else.
  */
 export class LeaseRenewer {
+  readonly unknown = new Set<UnknownLease>()
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #alarm: SharedTimer
@@ -123,6 +129,10 @@ export class LeaseRenewer {
     return [...this.#kept].map(({ id }) => id)
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   /** Starts a lease and keeps it alive. */
   async begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
     const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
@@ -142,11 +152,15 @@ export class LeaseRenewer {
       }
       // The lease may have expired before the answer arrived. Nobody relies on it yet, so start another.
       if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
-      this.#kept.add(lease)
-      this.check(lease)
+      this.keep(lease)
       return lease
     }
     throw ttlTooShortError(ttlMs)
+  }
+
+  keep(lease: KeptLease): void {
+    this.#kept.add(lease)
+    this.check(lease)
   }
 
   end(lease: KeptLease, options?: CallOptions): Promise<boolean> {
@@ -352,7 +366,7 @@ export class LeaseRenewer {
       const unused = [...lease.claims].filter(([, { isInUse }]) => !isInUse)
       return unused.map(([name]) => unlock(this.#calls, lease, name, { deadlineMs }))
     })
-    await Promise.allSettled(ends)
+    await Promise.allSettled([...ends, ...[...this.unknown].map((lease) => lease.end({ deadlineMs }))])
   }
 
   async renew(leases: readonly KeptLease[]): Promise<void> {

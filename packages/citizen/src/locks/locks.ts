@@ -1,6 +1,6 @@
-import { lockBody, readLockAnswer, shareBody, stealBody } from '@paxon/law'
+import { ACQUIRE_LEVEL, lockBody, readLockAnswer, shareBody, stealBody } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import type { ParliamentError } from '@paxon/wire'
+import { endsCall, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.ts'
 import { onAbort } from '../calls/sending-and-retries.ts'
 import { stepOf } from '../deadline.ts'
@@ -10,6 +10,7 @@ import type { CallOptions } from '../options.ts'
 import { restingOn } from '../premises.ts'
 import { atMost } from '../signals.ts'
 import type { OpenWatches, PlaceEvent } from '../watches/watch.ts'
+import { Acquisition, type Begun } from './acquisition.ts'
 import type { CallTicket } from './call-order.ts'
 import { type HeldLock, OwnLock, OwnPlace } from './held-lock.ts'
 import { Leaders } from './leaders.ts'
@@ -27,8 +28,8 @@ type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
 /**
- * Acquires and releases a citizen's locks. Locks share leases, since a lease per lock would cost an extra decree. A
- * lease can hold or wait for a given lock only once, so concurrent callers of the same lock get different leases.
+ * Acquires and releases a citizen's locks. Locks share leases, since each lease has to be renewed and ended. A lease can
+ * hold or wait for a given lock only once, so concurrent callers of the same lock get different leases.
  */
 export class LockTaker {
   readonly leaders: Leaders
@@ -36,16 +37,24 @@ export class LockTaker {
   readonly #clock: Clock
   readonly #leases: LeaseRenewer
   readonly #watches: LockWatches
+  readonly #randomHex: (bytes: number) => string
   /** The leases that a new request may share, oldest first. */
   readonly #shared = new Set<SharedLease>()
   /** Releases in flight, with their lock names. These promises never reject. */
   readonly #releases = new Map<Promise<unknown>, string>()
 
-  constructor(calls: LawCalls, clock: Clock, leases: LeaseRenewer, watches: LockWatches) {
+  constructor(
+    calls: LawCalls,
+    clock: Clock,
+    leases: LeaseRenewer,
+    watches: LockWatches,
+    randomHex: (bytes: number) => string,
+  ) {
     this.#calls = calls
     this.#clock = clock
     this.#leases = leases
     this.#watches = watches
+    this.#randomHex = randomHex
     this.leaders = new Leaders(watches)
   }
 
@@ -74,6 +83,8 @@ export class LockTaker {
       if (isOver && outcome === 'lease lost behind others') return null
       shortLived = now - begunAt < SHORT_LIVED_TTLS * wish.ttlMs ? shortLived + 1 : 0
       if (isOver || shortLived >= BEGINNINGS_MAX) throw ttlTooShortError(wish.ttlMs)
+      // The next attempt could otherwise find the lock held by this one.
+      await abortable(this.whenLeft(wish.name, wish.limits.deadlineMs), wish.limits.signal)
     }
   }
 
@@ -112,24 +123,26 @@ export class LockTaker {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
-    const { shared, lease } = await this.#join(wish)
+    if (ticket !== undefined) await abortable(ticket.begun, signal)
+    const waits = this.#clock.now() < giveUpAt
+    const { shared, lease, reply } = await this.#join(wish, waits, ticket !== undefined)
+    if (lease === null) return reply === undefined ? 'lease lost' : null
     const place = new OwnPlace(name, lease, wish.isForWork, wish.lasting?.call)
     place.onLost = () => this.leaders.ended(place)
     lease.claims.set(name, place)
     this.#leases.use(lease)
-    let waits: boolean
+    // If the lease was lost before `place` was registered with it, `place` was not notified.
+    if (lease.signal.aborted) {
+      if (reply !== undefined) lease.isInDoubt = true
+      this.#leave(shared, name)
+      return 'lease lost'
+    }
     try {
-      if (ticket !== undefined) await abortable(ticket.begun, signal)
-      // The lease may have been lost while we were waiting. If that happened before `place` was registered with it,
-      // `place` was not notified, so check here.
-      if (lease.signal.aborted) {
-        this.#leave(shared, name)
-        return 'lease lost'
-      }
-      waits = this.#clock.now() < giveUpAt
       // A request with a `ticket` must pass before later ones, so send it without the abort signal. An abort would let
       // the later requests start while this one could still pass.
-      await this.#ask(ticket === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
+      const asked = ticket === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }
+      if (reply === undefined) await this.#ask(asked, place, waits)
+      else place.answered(reply)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
       if (outcome === 'unknown') this.#freeLater(shared, lease, name)
@@ -179,8 +192,7 @@ export class LockTaker {
     const body = () => encode(build[op], {})
     return this.#calls.petition(body, restingOn(limits, place.lease.lockPremises), ({ decree, body: answer }) => {
       const { token } = decode(readLockAnswer, answer, 'unknown')
-      if (token === null) place.queuedIn = decree
-      else place.grant(token)
+      place.answered({ decree, token })
       if (op === 'steal' && token !== null) this.#leases.stolen(name, token)
     })
   }
@@ -269,45 +281,66 @@ export class LockTaker {
   /**
    * Finds or starts a lease that neither holds nor waits for this lock. If it waits for a lease that another call is
    * starting, it still keeps to this call's own deadline.
+   * @param leavesFirst whether an abort rejects only once the request has left the lock's queue
    */
-  async #join(wish: Wish): Promise<{ readonly shared: SharedLease; readonly lease: KeptLease }> {
+  async #join(wish: Wish, waits: boolean, leavesFirst: boolean): Promise<Begun & { readonly shared: SharedLease }> {
     const { name, limits } = wish
     const until = this.#clock.now() + this.#calls.deadlineMs(limits.deadlineMs)
-    for (;;) {
-      const { shared, isOwn } = this.#leaseFor(wish, until)
+    // Only the first round asks for the lock together with a new lease. A failed try leaves no lease, so many tries that
+    // wait for each other's leases would otherwise pass one at a time.
+    for (let acquires = wish.op !== 'steal' && this.#calls.storeLevel() >= ACQUIRE_LEVEL; ; acquires = false) {
+      const found = this.#leaseFor(wish, until)
+      const isAcquiring = found === null && acquires
+      const shared =
+        found ?? this.#start(wish, until, isAcquiring ? this.#acquire(wish, waits) : this.#begin(wish, until))
       try {
-        return { shared, lease: await abortable(shared.opened, limits.signal) }
+        const { lease, reply } = await (isAcquiring ? shared.opened : abortable(shared.opened, limits.signal))
+        if (lease === null) this.#leave(shared, name)
+        if (isAcquiring || lease !== null) return { shared, lease, reply: isAcquiring ? reply : undefined }
       } catch (error) {
         this.#leave(shared, name)
-        // The lease could not be started. If another call was starting it, that call may just have had an earlier
-        // deadline, so try again.
-        if (isOwn || limits.signal?.aborted || until - this.#clock.now() < AGAIN_MS_MIN) throw error
+        if (leavesFirst && limits.signal?.aborted) await this.whenLeft(name, limits.deadlineMs)
+        if (found === null || limits.signal?.aborted) throw error
+        // Another call has failed to start the lease. It may have had an earlier deadline, or a reason of its own.
+        const { code } = error as ParliamentError
+        if (until - this.#clock.now() < AGAIN_MS_MIN && !endsCall(code) && code !== 'ABORTED') throw error
       }
     }
   }
 
-  /**
-   * Picks or starts a lease, and reserves it for this lock immediately, so that a second caller of the lock gets
-   * another lease.
-   */
-  #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
+  /** Picks a lease, and reserves it for this lock at once, so that a second caller of the lock gets another lease. */
+  #leaseFor({ name, ttlMs, limits }: Wish, until: number): SharedLease | null {
     for (const shared of this.#shared) {
       if (shared.lease?.signal.aborted) this.#shared.delete(shared)
       else if (shared.ttlMs === ttlMs && shared.isThereBy(until, limits) && shared.hasRoomFor(name)) {
         shared.names.add(name)
-        return { shared, isOwn: false }
+        return shared
       }
     }
-    // Omit this call's `signal`: other calls share the lease, so an abort must not cancel it.
-    const step = stepOf(
-      { failFast: limits.failFast, deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) },
-      until - this.#clock.now(),
-    )
-    const shared = new SharedLease(ttlMs, until, limits, this.#leases.begin(ttlMs, step))
-    shared.opened.catch(() => this.#shared.delete(shared))
+    return null
+  }
+
+  /** Offers a lease that is being begun to other requests. */
+  #start({ name, ttlMs, limits }: Wish, until: number, begun: Promise<Begun>): SharedLease {
+    const shared = new SharedLease(ttlMs, until, limits, begun, () => this.#shared.delete(shared))
     shared.names.add(name)
     this.#offer(shared)
-    return { shared, isOwn: true }
+    return shared
+  }
+
+  async #acquire(wish: Wish, waits: boolean): Promise<Begun> {
+    const acquisition = new Acquisition(this.#calls, this.#leases, this.#randomHex)
+    try {
+      return await acquisition.begin(wish, waits)
+    } finally {
+      this.#track(wish.name, acquisition.abandon())
+    }
+  }
+
+  async #begin({ ttlMs, limits }: Wish, until: number): Promise<Begun> {
+    // Omit this call's `signal`: other calls share the lease, so an abort must not cancel it.
+    const whole = { failFast: limits.failFast, deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) }
+    return { lease: await this.#leases.begin(ttlMs, stepOf(whole, until - this.#clock.now())) }
   }
 
   /**
@@ -365,22 +398,33 @@ class SharedLease {
   readonly ttlMs: number
   /** The locks that the lease holds, waits for, or is about to request. */
   readonly names = new Set<string>()
-  readonly opened: Promise<KeptLease>
+  readonly opened: Promise<Begun>
   /** Null until `opened` resolves. */
   lease: KeptLease | null = null
   readonly #openedBy: number
   readonly #failFast: boolean | undefined
 
-  /** @param openedBy the time by which `opened` will have settled */
-  constructor(ttlMs: number, openedBy: number, { failFast }: CallOptions, opened: Promise<KeptLease>) {
+  /**
+   * @param openedBy the time by which `opened` will have settled
+   * @param onNoLease called before `opened` settles without a lease
+   */
+  constructor(
+    ttlMs: number,
+    openedBy: number,
+    { failFast }: CallOptions,
+    begun: Promise<Begun>,
+    onNoLease: () => void,
+  ) {
     this.ttlMs = ttlMs
     this.#openedBy = openedBy
     this.#failFast = failFast
-    this.opened = opened.then((lease) => {
-      this.lease = lease
-      lease.isIdle = this.names.size === 0
-      return lease
+    this.opened = begun.then((result) => {
+      this.lease = result.lease
+      if (result.lease === null) onNoLease()
+      else result.lease.isIdle = this.names.size === 0
+      return result
     })
+    this.opened.catch(onNoLease)
   }
 
   /** Whether the lease accepts new locks and will be ready by the caller's `deadline`. */

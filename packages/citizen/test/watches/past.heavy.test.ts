@@ -53,7 +53,7 @@ test.each([1, 2, 4])('seed %d: each state from a priest is the one in its folder
   await soon(citizen.acquire('a lock', { ttlMs: 600_000 }))
   const count = { permanent: 0, lease: 0, ttl: 0, unknown: 0, olderThanHistory: 0 }
   const starts = new Set<number>()
-  for (let round = 0; round < 5; round++) {
+  for (let round = 0; round < 5 || (starts.size < 3 && round < 10); round++) {
     for (let i = 0; i < 50; i++) await soon(randomWrite(citizen, draw, lease))
     // The priest removes a snapshot some time after the cut that has made it useless.
     await island.pass(2_200)

@@ -43,8 +43,6 @@ const KEY_CHARS_MAX = 128
 const KEY_FIELDS = ['key', 'prefix', 'from', 'lock', 'held', ...STEP_NAMES]
 /** Quotation marks inside JSON strings are escaped, so this cannot match inside a value. */
 const KEY_FIELD = new RegExp(`"(?:${KEY_FIELDS.join('|')})"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)("?)`)
-/** Request bodies that begin or end a lease are shorter than this. */
-const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')
 /**
  * The law's reply to an empty read. It looks like a refusal but is not counted as one, since clients send empty reads
@@ -127,9 +125,10 @@ export class ClientRecord {
       if (isVoiding(request)) return
       this.asked(now, body.length)
       if (!hasKeys) return
-      const operation = body.length < LEASE_BODY_BYTES ? nameOfOperation(body) : undefined
-      if (operation === 'lease') this.leaseRequests = (this.leaseRequests ?? new Set<number>()).add(request.id)
-      else if (operation !== 'end' && operation !== 'abandon') this.lastOfFrame = body
+      const operation = nameOfOperation(body)
+      if (operation === 'lease' || operation === 'acquire')
+        this.leaseRequests = (this.leaseRequests ?? new Set<number>()).add(request.id)
+      if (operation !== 'lease' && operation !== 'end' && operation !== 'abandon') this.lastOfFrame = body
     } else if (request.type === 'inquiry') {
       this.asked(now, null)
       if (!hasKeys || isEmptyQuestion(request.body)) return

@@ -21,9 +21,11 @@ const ROWS: readonly [what: string, roundTrips: number, prepare: () => Promise<C
   ['update at a follower', 5, at('follower', update)],
   ['a free lock at the president, until its work begins', 2, at('president', lock)],
   ['a free lock at a follower, until its work begins', 3, at('follower', lock)],
+  ['a free lock at the president after a quiet minute', 2, afterQuietMinute(at('president', lock))],
   ['a list of 5 free locks at the president, taken and released', 4, at('president', lockList)],
   ['connecting to a follower, and a get', 4, async () => () => get(citizenAt('follower'))],
   ['connecting to a follower, and a put', 8, async () => () => put(citizenAt('follower'))],
+  ['connecting to a follower, and a lock', 8, async () => () => lock(citizenAt('follower'))],
   ['from a put to its event at a follower', 2.5, putAndEvent],
   ['32 updates of one key by one client', 4, at('president', (one) => Promise.all(times(32, () => update(one))))],
   ['8 clients that want one lock, 3 times each', 65.5, wantedLock],
@@ -104,6 +106,14 @@ async function getBesideOthers(): Promise<Call> {
   }
 }
 
+function afterQuietMinute(prepare: () => Promise<Call>) {
+  return async (): Promise<Call> => {
+    const call = await prepare()
+    await new Promise<void>((resolve) => island.clock.after(60_000, resolve))
+    return call
+  }
+}
+
 async function putAndEvent(): Promise<Call> {
   let value = 0
   const call = await at('president', (citizen) => citizen.put('key', `${++value}`))()
@@ -145,6 +155,6 @@ async function told<T>(promise: Promise<T>): Promise<T> {
     isSettled = true
   }
   promise.then(settle, settle)
-  await island.until(() => isSettled, 5_000)
+  await island.until(() => isSettled, 65_000)
   return await promise
 }

@@ -1,0 +1,164 @@
+import { MemoryNetwork } from '@paxon/messenger'
+import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.ts'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+
+/** A request for a lock begins its own lease, if it finds none to share. */
+
+const HOUR = { ttlMs: 3_600_000 }
+
+async function setUp(...options: Parameters<typeof twoPrograms>) {
+  const programs = await twoPrograms(...options)
+  const { island, ada, bob, soon } = programs
+  await soon(Promise.all([ada.put('ada', ''), bob.put('bob', '')]))
+  await island.pass(100)
+  const delay = (toPriestMs: number, backMs: number) => {
+    island.delayMs = (from, to) => (from === 'ada' ? toPriestMs : to === 'ada' ? backMs : 0)
+  }
+  return { ...programs, delay, usedBytes: () => island.president.status.store?.usedBytes }
+}
+
+test('a free lock takes one request, and later locks share its lease', async () => {
+  const { island, ada, soon, delay, holders } = await setUp()
+  delay(50, 50)
+  const begunAt = island.clock.now()
+  await soon(ada.acquire('a', { value: 'me' }).then(() => ada.acquire('b')))
+  expect(island.clock.now() - begunAt).toBeLessThan(250)
+  const [a] = await holders('a')
+  expect([a.value, await holders('b')]).toMatchObject(['me', [{ lease: a.lease }]])
+})
+
+test('readers and holders of permits get what they ask for', async () => {
+  const { ada, bob, soon, holders } = await setUp()
+  for (const one of [ada, bob]) await soon(one.acquire('read', { mode: 'shared', ttlMs: 20_000, waitMs: 0 }))
+  for (const one of [ada, bob]) await soon(one.acquire('two', { permits: 2, ttlMs: 30_000, waitMs: 0 }))
+  expect([await holders('read'), await holders('two')]).toMatchObject([{ length: 2 }, { length: 2 }])
+})
+
+test('locks that are asked for together share one lease', async () => {
+  const { ada, soon, holders } = await setUp()
+  const names = ['a', 'b', 'c']
+  await soon(Promise.all(names.map((name) => ada.acquire(name))))
+  const leases = new Set()
+  for (const name of names) leases.add((await holders(name))[0].lease)
+  expect(leases.size).toBe(1)
+})
+
+test('a failed try leaves no lease, and many tries do not pass one at a time', async () => {
+  const { island, ada, bob, soon, delay, usedBytes } = await setUp()
+  const names = Array.from({ length: 20 }, (_, i) => `lock/${i}`)
+  await soon(Promise.all(names.map((name) => bob.acquire(name))))
+  const before = usedBytes()
+  expect([await soon(ada.acquire('lock/0', { waitMs: 0 })), usedBytes()]).toEqual([null, before])
+  delay(50, 50)
+  const begunAt = island.clock.now()
+  const got = await soon(Promise.all([...names, 'free'].map((name) => ada.acquire(name, { waitMs: 0 }))))
+  expect(got.map((held) => held?.name)).toEqual([...names.map(() => undefined), 'free'])
+  expect(island.clock.now() - begunAt).toBeLessThan(400)
+})
+
+test('a waiter gets the lock when its holder releases it', async () => {
+  const { island, ada, bob, soon } = await setUp()
+  const first = await soon(bob.acquire('l'))
+  const waiting = ada.acquire('l')
+  await island.pass(30_000)
+  await soon(first.release())
+  expect((await soon(waiting)).token).toBeGreaterThan(first.token)
+})
+
+test('a request that is aborted before its answer frees the lock within one more write', async () => {
+  const { island, ada, delay, holders, usedBytes } = await setUp()
+  const before = usedBytes()
+  delay(10, 500)
+  const stop = new AbortController()
+  const asking = failure(island, ada.acquire('l', { ...HOUR, signal: stop.signal }))
+  await island.until(() => usedBytes() !== before)
+  stop.abort()
+  expect(await asking).toEqual(said('ABORTED', 'unknown'))
+  await island.pass(30)
+  expect([await holders('l'), usedBytes()]).toEqual([[], before])
+})
+
+test('the abort of one request does not fail another that has waited for its lease', async () => {
+  const { island, ada, soon, delay, holders } = await setUp()
+  delay(10, 10)
+  const stop = new AbortController()
+  ada.acquire('a', { ...HOUR, deadlineMs: 90, signal: stop.signal }).catch(() => {})
+  const other = ada.acquire('b', { ...HOUR, deadlineMs: 90 })
+  await island.pass(5)
+  stop.abort()
+  const { token } = await soon(other)
+  expect([await holders('a'), await holders('b')]).toMatchObject([[], [{ token }]])
+})
+
+test('a request whose answer is lost in an outage frees the lock afterwards', async () => {
+  const { island, ada, holders } = await setUp()
+  island.hub.cut('alpha', 'ada')
+  expect(await failure(island, ada.acquire('l', HOUR))).toEqual(said('OUTCOME_UNKNOWN', 'unknown'))
+  island.hub.mend('alpha', 'ada')
+  await island.pass(15_000)
+  expect(await holders('l')).toEqual([])
+})
+
+test.each([
+  ['arrives in time', 100],
+  ['comes too late', 1_500],
+])('a client that ends while its answer %s leaves no lock', async (_, backMs) => {
+  const { island, ada, soon, delay, holders } = await setUp({ deadlineMs: 1_000 })
+  delay(0, backMs)
+  ada.acquire('l', { ...HOUR, deadlineMs: 20_000 }).catch(() => {})
+  await island.pass(10)
+  expect(await holders('l')).toHaveLength(1)
+  await soon(ada[Symbol.asyncDispose]())
+  await island.pass(100)
+  expect(await holders('l')).toEqual([])
+})
+
+test('a lock counts as lost before another program gets it, however late its answer was', async () => {
+  const { island, ada, bob, soon, cut, delay } = await setUp()
+  delay(0, 700)
+  const held = await soon(ada.acquire('l', { ttlMs: 2_000 }))
+  cut('ada')
+  let lostAt = Number.POSITIVE_INFINITY
+  held.signal.onabort = () => {
+    lostAt = island.clock.now()
+  }
+  await soon(bob.acquire('l'))
+  expect(island.clock.now() - lostAt).toBeGreaterThanOrEqual(400)
+})
+
+test.each([
+  ['is renewed before its work begins', 7_900, true],
+  ['is taken anew if it has expired', 14_000, false],
+])('a lock whose answer an outage has delayed %s', async (_, outageMs, isSame) => {
+  const { island, ada, soon, holders } = await setUp()
+  island.hub.cut('alpha', 'ada')
+  const asking = ada.acquire('l', { deadlineMs: 30_000, waitMs: 0 })
+  await island.pass(100)
+  const [first] = await holders('l')
+  await island.pass(outageMs - 100)
+  island.hub.mend('alpha', 'ada')
+  const held = await soon(asking)
+  island.hub.cut('alpha', 'ada')
+  await island.pass(7_000)
+  expect([held.token === first.token, held.signal.aborted]).toEqual([isSame, false])
+})
+
+test('a lock that was freed while its answer was late is not handed over', async () => {
+  const { island, ada, bob, soon, holders } = await setUp()
+  island.hub.cut('alpha', 'ada')
+  const asking = ada.acquire('l', { waitMs: 0 })
+  await island.pass(100)
+  const [{ token }] = await holders('l')
+  await soon(bob.freeLock('l', { token }))
+  await soon(bob.acquire('l'))
+  await island.pass(5_000)
+  island.hub.mend('alpha', 'ada')
+  expect(await soon(asking)).toBeNull()
+})
+
+test('the first call of a new client takes a lock below the feature level of that operation too', async () => {
+  const { island, soon, holders } = await twoPrograms({}, { holdLevel: 10 })
+  const newcomer = citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, 'newcomer') })
+  const { token } = await soon(newcomer.acquire('l'))
+  expect([island.president.status.level, await holders('l')]).toMatchObject([10, [{ token }]])
+})
