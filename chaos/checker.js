@@ -308,6 +308,8 @@ export class KeyValueModel {
       if (envelope === null || envelope.body.op === 'inquire') continue
       const { session, seq, acked, body } = envelope
       if (body.op === 'session') sessions.set(body.id ?? decree, { acked: 0, executed: new Set() })
+      // Offered sessions have the ids below 2^52, and are opened by their first petition.
+      if (session !== null && session < 2 ** 52) sessions.getOrInsert(session, { acked: 0, executed: new Set() })
       const memory = sessions.get(session)
       if (memory === undefined) continue
       memory.acked = Math.max(memory.acked, acked)

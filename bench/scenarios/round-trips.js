@@ -41,13 +41,13 @@ const ROWS = {
   'lock-follower': ['a free lock at a follower, until its work begins', at('follower', lock)],
   'lock-rare': ['a free lock at the president after a quiet minute, until its work begins', rareLock],
   locks: ['a list of 5 free locks at the president, taken and released', at('president', lockFive, 3)],
-  'connect-get': [
-    'connecting to a follower, and a `get`',
-    ({ open, count }) => count(() => open('follower').then(get), 3),
-  ],
-  'connect-put': [
-    'connecting to a follower, and a `put`',
-    ({ open, count }) => count(() => open('follower').then(put), 3),
+  'connect-get': ['connecting to a follower, and a `get`', first('follower', get)],
+  'connect-put': ['connecting to a follower, and a `put`', first('follower', put)],
+  'connect-put-president': ['connecting to the president, and a `put`', first('president', put)],
+  'connect-lock': ['connecting to a follower, and a free lock until its work begins', first('follower', lock)],
+  'connect-lock-president': [
+    'connecting to the president, and a free lock until its work begins',
+    first('president', lock),
   ],
   event: ['from a `put` to its event at a follower', putAndEvent],
   updates: ['32 updates of one key by one client, in all', manyUpdates],
@@ -115,6 +115,11 @@ function at(role, call, calls) {
     await call(client)
     return await count(() => call(client), calls)
   }
+}
+
+/** Each call is the first of a new client. @param {'president' | 'follower'} role @param {Call} call @returns {Row} */
+function first(role, call) {
+  return ({ open, count }) => count(() => open(role).then(call), 5)
 }
 
 /** @param {Tools} tools */

@@ -2,6 +2,8 @@ import { pastFault } from './entries.js'
 
 const CALLS = 'packages/citizen/src/calls/sending-and-retries.ts'
 const RETRY_TEST = 'packages/citizen/test/calls/retry.test.ts'
+const SESSIONS = 'packages/law/src/executor/sessions.ts'
+const OFFERS_TEST = 'packages/law/test/executor/offered-sessions.test.ts'
 const DOOR = 'packages/priest/src/requests/citizens-door.ts'
 const DOOR_TEST = 'packages/priest/test/requests/citizens-door.test.ts'
 
@@ -22,6 +24,21 @@ export const ANSWERS = [
     name: 'retry-in-new-session',
     edit: [CALLS, 'call.attempts > 1 || call.hasChangedSession', 'call.hasChangedSession'],
     test: [RETRY_TEST, 'sent in it more than once fail with SESSION_ENDED'],
+  },
+  {
+    name: 'session-reopened',
+    edit: [SESSIONS, 'if (opensFrom <= this.withdrawnTo) return undefined', ''],
+    test: [OFFERS_TEST, 'no petition reopens an evicted session'],
+  },
+  {
+    name: 'offer-survives-restore',
+    edit: ['packages/law/src/executor/law-executor.ts', 'this.featureLevel < OFFERED_SESSIONS_LEVEL ? 0 : number', '0'],
+    test: [OFFERS_TEST, 'takes no offer of the former one'],
+  },
+  {
+    name: 'first-write-elsewhere',
+    edit: [CALLS, 'lastSeen.update(parliament, 0)', ''],
+    test: ['packages/citizen/test/calls/first-write.heavy.test.ts', 'is not repeated in another parliament'],
   },
   {
     name: 'console-writes-elsewhere',

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type AccountSettings, askClients, Citizen } from '@paxon/citizen'
+import { OFFERED_SESSIONS_LEVEL } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
 import { chanceOf } from '../../../testing/chance.ts'
 import { eventually, soon } from '../../../testing/eventually.js'
@@ -31,8 +32,8 @@ const stored = async (key: string) => (await admin.get(key)).value
 const limitedCount = async () => Number(await island.metric('paxon_account_limited_total'))
 const lift = (name: string) => admin.accounts.set(name, { rate: null, bandwidth: null })
 
-async function start(limits: Partial<HttpLimits> = {}, priests = 1): Promise<void> {
-  island = await HttpIsland.start({ secret: SECRET, limits, priests })
+async function start(limits: Partial<HttpLimits> = {}, priests = 1, holdLevel?: number): Promise<void> {
+  island = await HttpIsland.start({ secret: SECRET, limits, priests, priest: { holdLevel } })
   admin = new Citizen({ at: island.priest.address.citizens, secret: SECRET })
   clients.push(admin)
 }
@@ -253,7 +254,7 @@ describe('limited writes', () => {
   })
 
   test('are not sent again if their callers have left before the first refusal', async () => {
-    await start()
+    await start({}, 1, OFFERED_SESSIONS_LEVEL - 1)
     const reports = await team('reports', { bandwidth: 1_000 })
     let goOn = () => {}
     const library = reports.client()
@@ -261,7 +262,7 @@ describe('limited writes', () => {
     island.disksGoOn = new Promise((resolve) => {
       goOn = resolve
     })
-    // The door's session is opened only when the disk goes on, and the account is in debt by then.
+    // At this level the door's session is opened only when the disk goes on, and the account is in debt by then.
     const caller = await reports.raw('increment', { key: 'reports/left' })
     await island.metricBecomes('paxon_requests_total{kind="session"}', 2)
     const large = library.put('reports/a', 'x'.repeat(60_000))
@@ -304,7 +305,7 @@ test('the write of an account within its limit passes although its caller has le
     goOn = resolve
   })
   const caller = await shop.raw('increment', { key: 'shop/n' })
-  await island.metricBecomes('paxon_requests_total{kind="session"}', 1)
+  await island.metricBecomes('paxon_requests_total{kind="petition"}', 1)
   caller.socket.end()
   await caller.closed()
   goOn()

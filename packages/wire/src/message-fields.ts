@@ -1,4 +1,4 @@
-import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX } from '@paxon/law'
+import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX, OPENING_BYTES } from '@paxon/law'
 import {
   type AskAnswer,
   addDecree,
@@ -148,7 +148,7 @@ export function decreesIn(
   bytes: BodySplitter,
 ): Decree[] | undefined {
   if (
-    !isColumn(lengths, DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX, RUN_MAX) ||
+    !isColumn(lengths, DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX + OPENING_BYTES, RUN_MAX) ||
     !isWhole(olive) ||
     olive > RUN_MAX
   )

@@ -1,4 +1,4 @@
-import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX, EARLIER_MAX } from '@paxon/law'
+import { BALLOT_BYTES_MAX, EARLIER_BYTES_MAX, EARLIER_MAX, OPENING_BYTES } from '@paxon/law'
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
 import { joined } from '../../../testing/wire/arbitraries.ts'
 import { helloOf, messageOf } from '../../../testing/wire/builders.ts'
@@ -79,8 +79,8 @@ test('RUN_MAX: all runs of a frame together have at most so many decrees, counti
   expect(() => decodePeerFrame(peer(page(filled), page(olives(1))))).toThrow(BadFrame)
 })
 
-test('DECREE_BYTES_MAX: the largest decree, with a ballot and earlier writes, is decoded, one byte more is refused', () => {
-  const largest = DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX
+test('DECREE_BYTES_MAX: the largest decree, with all that a petition can add, is decoded, one byte more is refused', () => {
+  const largest = DECREE_BYTES_MAX + BALLOT_BYTES_MAX + EARLIER_BYTES_MAX + OPENING_BYTES
   expect(decodePeerFrame(peer(page([new Uint8Array(largest)]))).messages).toHaveLength(1)
   expect(() => decodePeerFrame(peer(page([new Uint8Array(largest + 1)])))).toThrow(BadFrame)
 })

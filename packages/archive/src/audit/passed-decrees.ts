@@ -129,7 +129,8 @@ export class PassedDecrees {
     const find = (text: string, evidence?: () => readonly string[]) =>
       this.findings.add('exactly once', number, `${petition} ${text}`, evidence)
     let session = this.sessions.get(id)
-    if (session === undefined && this.mayKnowSessions && isCarriedOut) {
+    const opens = envelope.opensFrom !== undefined && !hasEnded
+    if (session === undefined && (opens || (this.mayKnowSessions && isCarriedOut))) {
       session = { owner, acked: 0, petitions: new Map() }
       this.useSession(id, session)
     }

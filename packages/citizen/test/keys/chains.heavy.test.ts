@@ -105,8 +105,10 @@ test('an abort of a write under way loses no other update, and lets none pass tw
 
 test('an update whose predecessor is aborted before it is sent starts over', async () => {
   const { done, island } = await setUp()
-  // Without a session the writes wait in the client's queue.
+  // Once the priest's offer is too old, the writes wait in the client's queue for a session.
   const ada = citizenOf(island, [island.president.name])
+  await done(ada.status())
+  await island.pass(10_000)
   const user = new AbortController()
   const first = ada
     .update('n', () => 'never', { signal: user.signal })

@@ -569,7 +569,7 @@ describe('a use of tx after the function has returned', () => {
     await soon(Promise.all([consuming.end?.(), ada.atomically(work)]))
     await island.pass(1_000)
     expect(expectWarnings('PAXON_LATE_WRITE', 'PAXON_LATE_WRITE')).toEqual([
-      expect.stringContaining('decree 5'),
+      expect.stringContaining('decree 3'),
       expect.stringMatching(/atomically.*forEach.*timeout/),
     ])
   })

@@ -194,7 +194,7 @@ describe('many callers with one name', () => {
   const times = <T>(count: number, make: (index: number) => T) => Array.from({ length: count }, (_, i) => make(i))
   const codeOf = (call: Promise<unknown>) => call.catch(({ code }) => code)
 
-  test('300 of a new citizen take 5 decrees, and each gets a result of its own', async () => {
+  test('300 of a new citizen take 4 decrees, and each gets a result of its own', async () => {
     const { island, end, ada, bob } = await setUp()
     // A president names its ballot in a decree before the first lease of its term.
     await end(bob.acquire('other'))
@@ -203,7 +203,7 @@ describe('many callers with one name', () => {
     const work = () => sleep(island, 500).then(() => ({ token: 'fresh' }))
     const all = await settled(island, Promise.all(times(300, () => ada.runOnce('token', work))))
     await island.pass(100)
-    expect(island.president.status.applied - before).toBe(5)
+    expect(island.president.status.applied - before).toBe(4)
     expect(all).toEqual(times(300, (i) => ({ ran: i === 0, result: { token: 'fresh' } })))
     expect(new Set(all.map(({ result }) => result)).size).toBe(300)
   })

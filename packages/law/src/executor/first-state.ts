@@ -5,7 +5,7 @@ import type { Law } from '../law.ts'
 import { PieceReader, type Pieces } from '../piece-reader.ts'
 import { LawExecutor } from './law-executor.ts'
 import type { RollSeat } from './roll-history.ts'
-import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.ts'
+import { OFFERS_FOLLOW, OWNER_FOLLOWS, sessionCount, UNACKED_ANSWERS_MAX } from './sessions.ts'
 
 /** The starting point of a new parliament that is founded from another one's snapshot. */
 export interface FirstState {
@@ -89,10 +89,13 @@ export async function headWithoutSessions(reader: PieceReader): Promise<Uint8Arr
   head.bytes(version)
   // The feature level (from version 2 on), the decree number, the time, and two digests of two words each.
   head.bytes(await reader.bytes((version[0] === 1 ? 6 : 7) * INTEGER_BYTES))
-  for (let sessions = await reader.integer(SESSIONS_MAX); sessions > 0; sessions--) {
-    // Skip the session's owner if it has one, its id, and its acknowledged seq.
+  const countOrMark = await reader.integer()
+  const hasOffers = countOrMark === OFFERS_FOLLOW
+  if (hasOffers) await reader.skip(INTEGER_BYTES)
+  for (let sessions = sessionCount(hasOffers ? await reader.integer() : countOrMark); sessions > 0; sessions--) {
+    // Skip the session's owner if it has one, its id, its `opensFrom` if any session has one, and its acknowledged seq.
     if ((await reader.integer()) === OWNER_FOLLOWS) await reader.skip((await reader.integer()) + INTEGER_BYTES)
-    await reader.skip(INTEGER_BYTES)
+    await reader.skip((hasOffers ? 2 : 1) * INTEGER_BYTES)
     for (let answers = await reader.integer(UNACKED_ANSWERS_MAX); answers > 0; answers--) {
       await reader.skip(2 * INTEGER_BYTES)
       await reader.skip(await reader.integer())

@@ -12,6 +12,7 @@ import {
   LATEST_LEVEL,
   LEASES_LEVEL,
   MEMBERSHIP_LEVEL,
+  OFFERED_SESSIONS_LEVEL,
   REVISIONS_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
@@ -529,7 +530,7 @@ export class LawExecutor {
     if (number < this.lastNumber)
       throw new RangeError(`a parliament that begins at decree ${number} would repeat numbers up to ${this.lastNumber}`)
     this.lastNumber = number
-    this.sessions = new Sessions()
+    this.sessions = new Sessions(this.featureLevel < OFFERED_SESSIONS_LEVEL ? 0 : number)
     const { terms, accounts } = this
     this.rollHistory = new RollHistory({ ...this.first, seats })
     this.rollHistory.terms = { ...NO_TERMS, revision: terms.revision }
@@ -562,6 +563,7 @@ export class LawExecutor {
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     if (this.featureLevel < TTL_BALLOT_LEVEL && envelope.kind === 'decree' && envelope.ballot) return UNREADABLE
     if (this.featureLevel < WRITE_ORDER_LEVEL && 'earlier' in envelope) return UNREADABLE
+    if (this.featureLevel < OFFERED_SESSIONS_LEVEL && 'opensFrom' in envelope) return UNREADABLE
     if (this.featureLevel < TIMED_EXPIRE_LEVEL && envelope.kind === 'expire' && 'time' in envelope) return UNREADABLE
     if (envelope.kind === 'account' && this.featureLevel < levelOfChange(envelope)) return UNREADABLE
     if ('stamp' in envelope) {
@@ -743,7 +745,9 @@ export class LawExecutor {
   }
 
   private carryOutPetition(number: number, petition: DecreeEnvelope): DecreeOutcome {
-    const session = this.sessions.use(petition.session, petition.owner)
+    const { session: id, owner = null, opensFrom } = petition
+    const session =
+      opensFrom === undefined ? this.sessions.use(id, owner) : this.sessions.useOffered(id, owner, opensFrom, number)
     if (session === undefined) return ENDED
     this.sessions.acknowledge(session, petition.acked)
     if (this.featureLevel >= VOIDING_LEVEL && isVoiding(petition))

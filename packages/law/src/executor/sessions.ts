@@ -1,5 +1,6 @@
 import { drawable } from '../drawn-limits.ts'
 import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.ts'
+import { SESSION_ID_MIN } from './envelope.ts'
 import { type Answered, KeptAnswers, VOID } from './kept-answers.ts'
 import { isOwner } from './owner.ts'
 
@@ -9,6 +10,11 @@ export type { Answered }
  * Sessions deduplicate retries. A citizen numbers its petitions, and retries an unanswered one with the same number
  * (`seq`). Each answer is kept until the citizen acknowledges it, so that a retry gets the kept answer instead of being
  * applied again.
+ *
+ * A session is opened by a decree of its own, or by any of its petitions if a priest has *offered* it. An offer is a
+ * random id and `opensFrom`, the number of the next decree that the priest would apply. A late petition must not open
+ * an ended session again, which would have lost its answers. So the end of an offered session withdraws all offers up
+ * to its own.
  */
 
 /** The maximum number of open sessions. Opening another evicts the least recently used one. */
@@ -28,6 +34,11 @@ export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
  * owner's name and the id.
  */
 export const OWNER_FOLLOWS = 0
+/**
+ * In a snapshot, stands where the count of sessions would be, once any offer was taken or withdrawn. It is followed by
+ * `Sessions.withdrawnTo` and the count, and each session then has its `opensFrom` behind its id.
+ */
+export const OFFERS_FOLLOW = 2 ** 32
 
 /** The session of one citizen. */
 export class Session {
@@ -35,14 +46,17 @@ export class Session {
   readonly id: number
   /** The account or rights-file entry that opened the session; null for the parliament's main secret. */
   readonly owner: string | null
+  /** The `opensFrom` of its offer; 0 if a decree of its own has opened it. */
+  readonly opensFrom: number
   /** The answers kept for retries. Only {@link Sessions} may change them, since it tracks their total size. */
   readonly answers = new KeptAnswers()
   /** Links in the least-recently-used list of sessions. */
   older: Session | null = null
   newer: Session | null = null
 
-  constructor(id: number, owner: string | null) {
+  constructor(id: number, owner: string | null, opensFrom = 0) {
     this.id = id
+    this.opensFrom = opensFrom
     this.owner = owner
   }
 
@@ -95,6 +109,12 @@ export class Sessions {
   private newest: Session | null = null
   /** The size of the kept answers in all sessions. */
   private bytes = 0
+  /** No offer with an `opensFrom` up to this number opens a session. */
+  private withdrawnTo: number
+
+  constructor(withdrawnTo = 0) {
+    this.withdrawnTo = withdrawnTo
+  }
 
   get count(): number {
     return this.byId.size
@@ -105,9 +125,9 @@ export class Sessions {
   }
 
   /** Opens a session, evicting the least recently used one if necessary. `id` must not be in use. */
-  open(id: number, owner: string | null = null): Session {
+  open(id: number, owner: string | null = null, opensFrom = 0): Session {
     if (this.oldest !== null && this.byId.size >= SESSIONS_MAX) this.end(this.oldest)
-    const session = new Session(id, owner)
+    const session = new Session(id, owner, opensFrom)
     this.byId.set(id, session)
     this.linkNewest(session)
     return session
@@ -126,6 +146,18 @@ export class Sessions {
       this.linkNewest(session)
     }
     return session
+  }
+
+  /** Like {@link use}, but opens the session with decree `number` if its offer still holds. */
+  useOffered(id: number, owner: string | null, opensFrom: number, number: number): Session | undefined {
+    const session = this.byId.get(id)
+    // Two offers that share their random id by chance are still told apart by `opensFrom`.
+    if (session !== undefined) return session.opensFrom === opensFrom ? this.use(id, owner) : undefined
+    if (opensFrom <= this.withdrawnTo) return undefined
+    // No priest makes such an offer. The session's end would withdraw future offers, or it would take an id that the
+    // president is about to give to another client.
+    if (opensFrom > number || id === 0 || id >= SESSION_ID_MIN) return undefined
+    return this.open(id, owner, opensFrom)
   }
 
   /** Ends the sessions of a removed account, with their kept answers. */
@@ -184,20 +216,22 @@ export class Sessions {
     const sessions: SavedSession[] = []
     for (let session = this.oldest; session !== null; session = session.newer) {
       const { acked, size, records } = session.answers
-      sessions.push({ id: session.id, owner: session.owner, acked, size, records })
+      sessions.push({ id: session.id, owner: session.owner, opensFrom: session.opensFrom, acked, size, records })
     }
-    return piecesOf(sessions)
+    return piecesOf(sessions, this.withdrawnTo)
   }
 
   /** Reads what {@link inPieces} wrote. @throws RangeError if the bytes are malformed */
   static read(from: ByteReader): Sessions {
-    const sessions = new Sessions()
-    for (let left = from.integer(SESSIONS_MAX); left > 0; left--) {
+    const countOrMark = from.integer()
+    const hasOffers = countOrMark === OFFERS_FOLLOW
+    const sessions = new Sessions(hasOffers ? from.integer() : 0)
+    for (let left = sessionCount(hasOffers ? from.integer() : countOrMark); left > 0; left--) {
       const first = from.integer()
       const owner = first === OWNER_FOLLOWS ? readOwner(from) : null
       const id = owner === null ? first : from.integer()
       if (sessions.has(id)) throw new RangeError(`session ${id} occurs twice`)
-      const session = sessions.open(id, owner)
+      const session = sessions.open(id, owner, hasOffers ? from.integer() : 0)
       session.answers.acknowledge(from.integer())
       let last = session.answers.acked
       for (let answersLeft = from.integer(UNACKED_ANSWERS_MAX); answersLeft > 0; answersLeft--) {
@@ -216,6 +250,7 @@ export class Sessions {
 
   private end(session: Session): void {
     this.byId.delete(session.id)
+    this.withdrawnTo = Math.max(this.withdrawnTo, session.opensFrom)
     this.bytes -= session.answers.bytes
     this.unlink(session)
   }
@@ -236,6 +271,12 @@ export class Sessions {
   }
 }
 
+/** Checks the count of sessions in a snapshot. @throws RangeError */
+export function sessionCount(count: number): number {
+  if (count > SESSIONS_MAX) throw new RangeError(`a snapshot has at most ${SESSIONS_MAX} sessions, and not ${count}`)
+  return count
+}
+
 function readOwner(from: ByteReader): string {
   const owner = decodeUtf8(from.bytes(from.integer()))
   if (!isOwner(owner)) throw new RangeError('the owner of a session is not a valid name')
@@ -245,21 +286,25 @@ function readOwner(from: ByteReader): string {
 interface SavedSession {
   readonly id: number
   readonly owner: string | null
+  readonly opensFrom: number
   readonly acked: number
   readonly size: number
   readonly records: Uint8Array
 }
 
-function* piecesOf(sessions: readonly SavedSession[]): Generator<Uint8Array, undefined> {
+function* piecesOf(sessions: readonly SavedSession[], withdrawnTo: number): Generator<Uint8Array, undefined> {
   let writer = new ByteWriter()
+  const hasOffers = withdrawnTo > 0 || sessions.some(({ opensFrom }) => opensFrom > 0)
+  if (hasOffers) for (const number of [OFFERS_FOLLOW, withdrawnTo]) writer.integer(number)
   writer.integer(sessions.length)
-  for (const { id, owner, acked, size, records } of sessions) {
+  for (const { id, owner, opensFrom, acked, size, records } of sessions) {
     if (owner !== null) {
       writer.integer(OWNER_FOLLOWS)
       writer.integer(owner.length)
       writer.bytes(encodeUtf8(owner))
     }
     writer.integer(id)
+    if (hasOffers) writer.integer(opensFrom)
     writer.integer(acked)
     writer.integer(size)
     for (let at = 0; at < records.length; at += PIECE_BYTES) {

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { KeyValueLaw } from '@paxon/law'
+import { KeyValueLaw, LIVE_LEVEL } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { PriestOptions } from '@paxon/priest'
 import { drawer } from '../../../../testing/priest/host.ts'
@@ -23,9 +23,17 @@ export class RunToFollow {
     const { island } = this
     const chance = drawer(37)
     island.delayMs = () => 1 + Math.floor(3 * chance())
-    island.god()
+    // The level is held, so that the run stays the same when a new level changes what clients send.
+    island.god(island.names, null, LIVE_LEVEL)
     for (const name of NAMES)
-      void island.host(name).start({ messagebook: 'whole', openBookFile: () => this.book(name), law: this.law(name) })
+      void island
+        .host(name)
+        .start({
+          holdLevel: LIVE_LEVEL,
+          messagebook: 'whole',
+          openBookFile: () => this.book(name),
+          law: this.law(name),
+        })
     await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
     const merchant = this.citizen()
     const farmer = this.citizen()

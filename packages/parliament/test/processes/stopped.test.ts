@@ -62,9 +62,9 @@ test('a failed write to the ledger ends a priest with 74; what was acknowledged 
   // From now on a file of the priest cannot grow beyond 4 KiB (EFBIG). That is enough for STOPPED.json.
   execFileSync('prlimit', ['--pid', String(run.pid), '--fsize=4096'])
   const last = await terminal.run(['decree', 'put', 'x', 'lost', ...at, '--deadline', '2s', '--json'])
-  // The write that failed was for the session of the citizen, so the decree was not proposed.
-  expect(last.code).toBe(1)
-  expect(JSON.parse(last.stdout)).toMatchObject({ error: { outcome: 'none' } })
+  // The decree was proposed, and its client cannot know that the vote for it has reached no disk.
+  expect(last.code).toBe(3)
+  expect(JSON.parse(last.stdout)).toMatchObject({ error: { outcome: 'unknown' } })
   const { code, stdout } = await run.ended
   expect(code).toBe(74)
   expect(stdout).toMatch(/"event":"ended","exit":74,.*EFBIG/)

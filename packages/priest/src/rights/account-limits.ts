@@ -5,7 +5,7 @@ import { ParliamentError } from '@paxon/wire'
 /** A request that would become a decree. */
 export interface LimitedRequest {
   readonly stamp: number | undefined
-  readonly message: { readonly type: string; readonly body?: Uint8Array }
+  readonly message: { readonly type: string; readonly body?: Uint8Array; readonly opensFrom?: number }
   /** Whether the reply has been sent. */
   readonly done: boolean
 }
@@ -63,6 +63,12 @@ class Use {
   readonly voidings = new Bucket()
   readonly turns = new Bucket()
   spareSessionAt = Number.NEGATIVE_INFINITY
+
+  sparesVoiding(body: Uint8Array | undefined, now: number): boolean {
+    if (this.voidings.isEmpty(SPARE_VOIDINGS, now)) return false
+    this.voidings.take(1 + (body?.length ?? 0) / VOIDING_BYTES)
+    return true
+  }
 }
 
 /** Enforces the accounts' write rate limits at the president. docs/internals/ACCOUNTS.md has the rules. */
@@ -93,11 +99,8 @@ export class AccountLimits {
     const use = this.uses.get(name) ?? this.newUse(name, accounts)
     const now = this.options.clock.now()
     const [isTooOften, isTooMuch] = [use.writes.isEmpty(rate, now), use.bytes.isEmpty(bandwidth, now)]
-    if (isVoiding && (isTooOften || isTooMuch) && !use.voidings.isEmpty(SPARE_VOIDINGS, now)) {
-      use.voidings.take(1 + (message.body?.length ?? 0) / VOIDING_BYTES)
-      return null
-    }
-    if ((isTooOften || isTooMuch) && !this.isSpared(request, account, use, now))
+    const isOver = isTooOften || isTooMuch
+    if (isOver && !this.isSpared(request, isVoiding, account, use, now))
       return new ParliamentError(
         'OVERLOADED',
         `the account ${name} is limited to ${isTooOften ? `${rate} writes` : `${bandwidth} bytes`} a second; write less, or have the limit raised`,
@@ -107,6 +110,7 @@ export class AccountLimits {
           retryAfterMs: Math.max(use.writes.emptyForMs(rate), use.bytes.emptyForMs(bandwidth)),
         },
       )
+    if (isOver && isVoiding) return null
     use.writes.take(1)
     use.bytes.take(message.body?.length ?? 0)
     return null
@@ -135,12 +139,20 @@ export class AccountLimits {
     return use
   }
 
-  private isSpared(request: LimitedRequest, account: Account, use: Use, now: number): boolean {
+  /** Whether a request may pass although its account is over a limit. */
+  private isSpared(request: LimitedRequest, isVoiding: boolean, account: Account, use: Use, now: number): boolean {
+    const { type, body, opensFrom } = request.message
+    // A voiding or a release can open a session too, and each new session may evict that of another account.
+    const mayOpen = type === 'session' || opensFrom !== undefined
+    if (mayOpen && now - use.spareSessionAt < SPARE_SESSION_MS) return false
+    const isSpared =
+      type === 'session' || (isVoiding ? use.sparesVoiding(body, now) : this.sparesRelease(request, account, use))
+    if (isSpared && mayOpen) use.spareSessionAt = now
+    return isSpared
+  }
+
+  private sparesRelease(request: LimitedRequest, account: Account, use: Use): boolean {
     const { type, body } = request.message
-    if (type === 'session' && now - use.spareSessionAt >= SPARE_SESSION_MS) {
-      use.spareSessionAt = now
-      return true
-    }
     const freed = type === 'petition' && body !== undefined ? this.options.freedBy(body, account) : null
     if (freed === null) return false
     // Forget the release requests that have been answered. They are answered roughly in order, so stop at the first

@@ -21,11 +21,8 @@ import { type BodyRule, toKeyValueBody } from '../rights/rules.ts'
 
 type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin' | 'releasesBeyond'>
 
-/**
- * An id that no lease can have. A lease's id is its decree number, and decree 1 cannot create a lease, since a session
- * must be opened first.
- */
-const NO_LEASE = 1
+/** An id that no lease can have. A lease's id is its decree number, and no parliament gets this far. */
+const NO_LEASE = Number.MAX_SAFE_INTEGER
 /** Maximum size of a request that releases a lock or lease. A lock's name takes up to 1,024 bytes of it. */
 const RELEASE_BYTES_MAX = 1_100
 

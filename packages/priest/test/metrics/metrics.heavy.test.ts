@@ -39,7 +39,7 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   await failure(island, citizen.get('private-key', { level: 'at-least', atLeast: 1_000, deadlineMs: 200 }))
   const counted = await scrape(follower)
   expect(counted).toMatchObject({
-    'paxon_requests_total{kind="session"}': 1,
+    'paxon_requests_total{kind="session"}': 0,
     'paxon_requests_total{kind="petition"}': 2,
     'paxon_requests_total{kind="inquiry"}': 2,
     'paxon_refused_total{code="BEHIND"}': 1,

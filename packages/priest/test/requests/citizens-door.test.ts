@@ -68,6 +68,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock(), buffer
     times: timesFor(300),
     me: nameOf('alpha'),
     clock,
+    randomHex: (bytes) => 'ab'.repeat(bytes),
     carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => buffered, isConnected: () => true },
     parliament: () => '0'.repeat(32),
     citizensUrls: () => new Map(),

@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { getQuestion, putBody } from '@paxon/law'
-import { MemoryNetwork } from '@paxon/messenger'
+import { MemoryNetwork, withTls } from '@paxon/messenger'
 import { ParliamentError, textOf } from '@paxon/wire'
 import { type CitizenPlan, clientSecretOf } from '../faults/plan.ts'
 import type { Chance } from './chance.ts'
@@ -111,7 +111,8 @@ export class SimulatedCitizen {
     const chance = this.chance.split(`life ${this.instances}`)
     const secret = clientSecretOf(this.world.plan)
     return new Citizen({
-      at: this.urls,
+      // In memory, the scheme only decides whether the hello travels with the proof.
+      at: this.instances % 2 === 0 ? this.urls.map(withTls) : this.urls,
       learn: this.plan.learn,
       network: this.network,
       clock: this.process.clock,

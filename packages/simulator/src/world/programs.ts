@@ -1,5 +1,5 @@
 import { Citizen } from '@paxon/citizen'
-import { MemoryNetwork } from '@paxon/messenger'
+import { MemoryNetwork, withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { clientSecretOf, type HolderPlan } from '../faults/plan.ts'
 import type { Chance } from './chance.ts'
@@ -61,7 +61,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected newCitizen(at: readonly string[], learn: boolean, chance: Chance): Citizen {
     const { plan, secret } = this
     return new Citizen({
-      at,
+      at: at.map(withTls),
       learn,
       deadlineMs: plan.deadlineMs,
       followRestore: plan.followRestore,

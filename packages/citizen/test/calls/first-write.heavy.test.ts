@@ -1,0 +1,119 @@
+import type { Citizen } from '@paxon/citizen'
+import { LawExecutor, LIVE_LEVEL } from '@paxon/law'
+import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { Island } from '../../../../testing/priest/island.ts'
+
+let citizens: Citizen[] = []
+/** The kinds of outcome of the applied decrees, by number. */
+let outcomes: string[]
+
+beforeEach(() => {
+  outcomes = []
+  const { apply } = LawExecutor.prototype
+  jest.spyOn(LawExecutor.prototype, 'apply').mockImplementation(function (this: LawExecutor, number, decree) {
+    const outcome = apply.call(this, number, decree)
+    outcomes[number] = outcome.kind
+    return outcome
+  })
+})
+
+afterEach(() => {
+  jest.restoreAllMocks()
+  for (const citizen of citizens) citizen.close()
+  citizens = []
+})
+
+async function connected(island: Island, ...names: string[]): Promise<Citizen> {
+  const citizen = citizenOf(island, names)
+  citizens.push(citizen)
+  await settled(island, citizen.status())
+  return citizen
+}
+
+const founded = () => Island.founded('alpha', 'beta', 'gamma')
+
+test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
+  ['a put with a TTL', (citizen) => citizen.put('k', 'v', { ttlMs: 5_000 })],
+  ['an update', (citizen) => citizen.update('k', () => 'v')],
+  ['a lease', (citizen) => citizen.lease({ ttlMs: 5_000 })],
+  ['a lock', (citizen) => citizen.lock('k', () => {})],
+  ['a burst of puts of one key', (citizen) => Promise.all(['1', '2', '3'].map((value) => citizen.put('k', value)))],
+])('%s as the first write needs no decree for its session', async (_, write) => {
+  const island = await founded()
+  const citizen = await connected(island, island.follower.name)
+  await settled(island, write(citizen))
+  await settled(island, citizen.put('later', 'v'))
+  expect(outcomes.filter((kind) => kind === 'session' || kind === 'ended')).toEqual([])
+})
+
+test.each([
+  ['has passed', 'to the client'],
+  ['has not arrived', 'to the priest'],
+])('a first write that %s when its president dies counts once', async (_, lost) => {
+  const island = await founded()
+  const { president, follower } = island
+  const citizen = await connected(island, president.name, follower.name)
+  if (lost === 'to the client') island.hub.cut(president.name, 'citizen')
+  else island.hub.cut('citizen', president.name)
+  const counted = citizen.increment('k')
+  await island.pass(50)
+  expect(outcomes.includes('answered')).toBe(lost === 'to the client')
+  president.kill()
+  await settled(island, counted)
+  expect((await settled(island, citizen.get('k'))).value).toBe('1')
+  expect(outcomes).not.toContain('session')
+})
+
+test('a first write without an answer is not repeated in another parliament', async () => {
+  const { island, alpha, beta } = await Island.ofTwoParliaments()
+  const citizen = citizenOf(island, [alpha.name, beta.name])
+  citizens.push(citizen)
+  island.hub.cut('citizen', beta.name)
+  const counted = citizen.increment('k', { deadlineMs: 3_000 })
+  island.delayMs = (from) => (from === alpha.name ? 10 : 0)
+  await island.until(() => outcomes.includes('answered'))
+  island.hub.cut(alpha.name, 'citizen')
+  alpha.kill()
+  island.hub.mend('citizen', beta.name)
+  expect(await failure(island, counted)).toMatchObject({ outcome: 'unknown' })
+  const other = await connected(island, beta.name)
+  expect((await settled(island, other.get('k'))).value).toBeNull()
+})
+
+test('a first write whose offer was withdrawn moves to a session with a decree of its own', async () => {
+  const island = await RightsIsland.with({})
+  const [late, admin] = [island.as('shared'), island.as('shared')]
+  await settled(island, late.status())
+  const { secret } = await settled(island, admin.accounts.add('team', { write: [''] }))
+  await settled(island, island.as('team', island.follower, { secret }).put('own', 'v'))
+  await settled(island, admin.accounts.remove('team'))
+  await settled(island, late.put('k', 'v'))
+  expect(outcomes.slice(-3)).toEqual(['ended', 'session', 'answered'])
+  island.closeCitizens()
+})
+
+test('an old offer is not taken', async () => {
+  const island = await founded()
+  const citizen = await connected(island, island.follower.name)
+  await island.pass(10_000)
+  await settled(island, citizen.put('k', 'v'))
+  expect(outcomes.slice(-2)).toEqual(['session', 'answered'])
+})
+
+test('a held level offers no session, and its rise does, also to a client that is connected', async () => {
+  const island = new Island('alpha', 'beta', 'gamma')
+  island.god(island.names, null, LIVE_LEVEL)
+  for (const name of island.names) void island.host(name).start(name === 'gamma' ? { holdLevel: LIVE_LEVEL } : {})
+  await island.until(() => island.names.every((name) => island.host(name).status.president !== null))
+  const [early, late] = [await connected(island, 'alpha'), await connected(island, 'alpha')]
+  await settled(island, early.increment('k'))
+  expect(outcomes).toContain('session')
+  island.host('gamma').kill()
+  void island.host('gamma').start()
+  await island.until(() => island.host('alpha').status.level !== LIVE_LEVEL, 30_000)
+  await island.pass(10)
+  await settled(island, Promise.all([early.increment('k'), late.increment('k')]))
+  expect(outcomes.filter((kind) => kind === 'session')).toHaveLength(1)
+  expect((await settled(island, late.get('k'))).value).toBe('3')
+})
