@@ -57,6 +57,7 @@ const LEDGER: Record<string, Envelope> = {
   operator: { kind: 'account', after: 17, name: 'ada', terms: { ...TERMS, backup: true, operate: true } },
   limits: { kind: 'account', after: 18, name: 'ada', limits: { rate: 5, bandwidth: null }, owner: 'ada', stamp: 1 },
   'kept limits': { kind: 'account', after: 18, name: 'ada', terms: { ...TERMS, operate: true }, keepsLimits: true },
+  'write that opens its session': write(1, putBody('c', '1'), { session: 77_777, opensFrom: 20 }),
 }
 
 function parliament() {
@@ -116,13 +117,15 @@ operator: <1><12>[17,"ada",{"read":[],"write":["a/"],"rate":null,"bandwidth":nul
 limits: <1><12>[18,"ada",[5,null],"ada",1]
   account
 kept limits: <1><12>[18,"ada",{"read":[],"write":["a/"],"rate":null,"bandwidth":null,"salts":["aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"],"operate":true},true]
-  account"
+  account
+write that opens its session: <1><17><0*6><14><1><1><0*6><1><0*4><1>/<d1><0*6><1><0*7>{"op":"put","key":"c","value":"1"}
+  answered"
 `)
   // The snapshot's session has each answer.
   expect(shown(executor.snapshot()).replaceAll('<a>', '<a>\n')).toMatchInlineSnapshot(`
-"<2><0*6><b><0*6><14><0*5>#(<0*3><e2><f0><f3><ef><0*3>1<1f><cc><b3><0*3>Q<d><be>1<0*3>:<e4><96><b1><0*6><1><0*6><1><0*13><d><0*6><1><0*6><2><0*6><d>{"version":2}<0*6><2><0*6><3><0*6>1{"ok":true,"results":[{"value":"1","version":2}]}<0*6><3><0*6><4><0*6><19>{"ok":false,"results":[]}<0*6><4><0*6><6><0*6><d>{"version":6}<0*6><5><0*6><7><0*6><d>{"version":7}<0*6><6><0*6><8><0*6><15>{"lease":8,"token":8}<0*6><7><0*6><9><0*6>f{"refused":"once: an earlier decree has carried this out","decree":8,"askedIn":8,"answer":{"lease":8}}<0*6><8><0*6><a>
+"<2><0*6><b><0*6><15><0*5>#(<0*3><a2><bf>b#<0*3><c2><da><de><fe><0*3><ae>j<1d>e<0*3>U9M?<0*2><1><0*17><2><0*6><1><0*20><d><0*6><1><0*6><2><0*6><d>{"version":2}<0*6><2><0*6><3><0*6>1{"ok":true,"results":[{"value":"1","version":2}]}<0*6><3><0*6><4><0*6><19>{"ok":false,"results":[]}<0*6><4><0*6><6><0*6><d>{"version":6}<0*6><5><0*6><7><0*6><d>{"version":7}<0*6><6><0*6><8><0*6><15>{"lease":8,"token":8}<0*6><7><0*6><9><0*6>f{"refused":"once: an earlier decree has carried this out","decree":8,"askedIn":8,"answer":{"lease":8}}<0*6><8><0*6><a>
 <0*6>%{"lease":10,"token":null,"waiting":1}<0*6><9><0*6><b><0*6><e>{"token":null}<0*6><a>
-<0*6><c><0*6><c>{"lease":12}<0*6><b><0*6><d><0*6>%{"lease":13,"token":null,"waiting":2}<0*6><c><0*6><e><0*6><e>{"ended":true}<0*6><d><0*6><10><0*6><1b>{"limit":1048576,"used":40}<0*6><f2>[[[1,[]]],[],[1,"alpha",1],null,false,null,[[["ada",20,[1],{"read":[],"write":["a/"],"rate":5,"bandwidth":null,"salts":["aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"],"backup":true,"operate":true},18]],1,0],2199023255552]["key-value",1,11,134217728]<a>
+<0*6><c><0*6><c>{"lease":12}<0*6><b><0*6><d><0*6>%{"lease":13,"token":null,"waiting":2}<0*6><c><0*6><e><0*6><e>{"ended":true}<0*6><d><0*6><10><0*6><1b>{"limit":1048576,"used":40}<0*4><1>/<d1><0*6><14><0*13><1><0*6><1><0*6><15><0*6><e>{"version":21}<0*6><f2>[[[1,[]]],[],[1,"alpha",1],null,false,null,[[["ada",20,[1],{"read":[],"write":["a/"],"rate":5,"bandwidth":null,"salts":["aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"],"backup":true,"operate":true},18]],1,0],2199023255552]["key-value",1,11,134217728]<a>
 [12,5000]<a>
 [13,5000,null,8]<a>
 [null,"a/l",13,1,"v",15,9000]<a>
@@ -133,6 +136,7 @@ kept limits: <1><12>[18,"ada",{"read":[],"write":["a/"],"rate":null,"bandwidth":
 [true,"cccccccccccccccc","ffffffff",null,12,12,601000,"{\\"lease\\":12}",1]<a>
 ["a/k","1",2]<a>
 ["b","2",7]<a>
+["c","1",21]<a>
 "
 `)
 })
