@@ -207,6 +207,7 @@ export const reply: fc.Arbitrary<CitizenReply> = fc.oneof(
   fc.record({ type: type('state'), id: number, decree: number, body }),
   fc.record({ type: type('event'), id: number, decree: number, body }),
   fc.record({ type: type('seen'), decree: number }),
+  fc.record({ type: type('current'), decree: number, after: number, ms: number }),
 )
 
 const foundingBallot = fc.record({ round: positive, god: fc.string({ minLength: 1, maxLength: 64 }) })

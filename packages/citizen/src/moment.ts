@@ -14,6 +14,12 @@ export function momentOf(clock: Clock): Moment {
   return { now, wall: clock.wallNow?.() ?? now }
 }
 
+/** Returns the moment that is `ms` ago by both clocks. */
+export function momentBefore(ms: number, clock: Clock): Moment {
+  const { now, wall } = momentOf(clock)
+  return { now: now - ms, wall: wall - ms }
+}
+
 /** Returns the ms since `moment`, by whichever clock has advanced more. */
 export const msSince = (moment: Moment, clock: Clock): number => msBetween(moment, momentOf(clock))
 

@@ -15,6 +15,8 @@ export interface Requester {
   readonly isPriest: boolean
   /** Counts a client's successful writes. Absent for a forwarding priest, which counts them itself. */
   readonly record?: { passed(bytes: number): void }
+  /** Called before the answer to a request that needed a majority. @param arrivedAt by this priest's clock, ms */
+  served?(id: number, arrivedAt: number): void
 }
 
 export const errorReply = (id: number, error: ParliamentError): CitizenReply => {

@@ -16,6 +16,12 @@ const USUAL = {
   keyTurnMs: 1_000,
   /** How long a priest tries to catch up before refusing a secret or an account's request. */
   catchUpMs: 1_000,
+  /**
+   * How often a priest confirms that its watchers are current: a little more often than they would ask, which is every
+   * 2.5 s for a mirror, and every 2 s for any other watch.
+   */
+  confirmMirrorsMs: 2_200,
+  confirmWatchesMs: 1_750,
   /** How long a priest with a user-defined law waits at shutdown for a majority to confirm its last answers. */
   lastDigestMs: 250,
   /** Timeout for receiving one chunk of a snapshot. It is paused while a large frame is arriving. */

@@ -1,6 +1,6 @@
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
-import { type Moment, momentOf, msSince } from '../moment.ts'
+import { badRequest, type CitizenReply, nameValue, ParliamentError } from '@paxon/wire'
+import { type Moment, momentBefore, momentOf, msSince } from '../moment.ts'
 import type { Times } from '../scaled-timeouts.ts'
 
 export type TouchListener = (inTouch: boolean, reason: ParliamentError | null) => void
@@ -13,6 +13,12 @@ export interface Confirmation {
   readonly asOf: Moment
   readonly decree: number
 }
+
+/** A priest's message that it has made a linearizable read for all its watchers. */
+export type Push = Extract<CitizenReply, { type: 'current' }>
+
+/** Our clock advances by at least this much while a priest's advances by 1, since their rates differ by up to 10 %. */
+const SLOWEST_RATE = 0.9
 
 export interface TouchOwner {
   isConnected(): boolean
@@ -58,6 +64,8 @@ export class Touch {
   /** When a majority last answered, or when monitoring began if none has since. Null while monitoring is idle. */
   #quietSince: number | null = null
   #everyMs: number
+  /** How long the last check took. */
+  #tookMs = 0
   /** The liveness check in flight. If it is still unanswered at `until`, that may count as an outage. */
   #check: { readonly why: () => ParliamentError; until: number } | null = null
   #nextCheckAt = Number.NEGATIVE_INFINITY
@@ -99,10 +107,37 @@ export class Touch {
   /** Records that a majority has answered. @param confirmation null if the answer has no decree number */
   answered(confirmation: Confirmation | null, now: number): void {
     if (confirmation !== null && confirmation.id > (this.#latest?.id ?? 0)) this.#latest = confirmation
-    if (this.#quietSince !== null) this.#quietSince = now
+    if (this.#quietSince !== null) this.#quietSince = Math.max(this.#quietSince, now)
     if (this.#failFast === 'awaited') this.#failFast = 'answered'
     this.#outage = null
     this.#become('in touch', null)
+  }
+
+  /**
+   * Converts a push into a confirmation on our clock. The priest's read began `ms` after our request `after` had
+   * arrived, and that request was not sent before `#latest`. So no delay can make a push look newer than it is. The
+   * allowance for drift grows with the age of that request, until a check is due, which is a newer one.
+   * @returns null if the push is of no use. `checked` is when a check would have been sent that the push replaces.
+   */
+  pushed({ decree, after, ms, paceMs }: Push): (Confirmation & { readonly checked: Moment }) | null {
+    const latest = this.#latest
+    if (latest === null || latest.id > after) return null
+    const ageMs = msSince(latest.asOf, this.#clock) - SLOWEST_RATE * ms
+    // A read cannot have begun in the future, so one of the clocks is wrong.
+    if (ageMs < 0) return null
+    this.paced(this.#tookMs, paceMs ?? null)
+    // Most of a push's age is the allowance for drift, which is no sign of trouble. So some age is overlooked, as far
+    // as the next check still begins by `#everyMsMax`.
+    const lateMs = Math.max(0, ageMs - Math.min(this.#times.graceMs, this.#everyMsMax - this.#everyMs))
+    if (lateMs >= this.#everyMs) return null
+    const checked = momentBefore(lateMs, this.#clock)
+    this.answered(null, checked.now)
+    return { id: latest.id, decree, asOf: momentBefore(ageMs, this.#clock), checked }
+  }
+
+  /** The longest time between checks, which leaves two attempts before an outage is reported. */
+  get #everyMsMax(): number {
+    return this.#times.inTouchMs - 2 * this.#times.firstTimeoutMs
   }
 
   /**
@@ -114,9 +149,10 @@ export class Touch {
   paced(tookMs: number, paceMs: number | null): void {
     const { inTouchMs, firstTimeoutMs } = this.#times
     const mostMs = 2 * firstTimeoutMs
+    this.#tookMs = tookMs
     this.isInCrowd = paceMs !== null
     this.slackMs = paceMs === null ? Math.min(tookMs, mostMs) : mostMs
-    this.#everyMs = Math.min(inTouchMs - mostMs, Math.max(firstTimeoutMs, paceMs ?? inTouchMs / 2 - tookMs))
+    this.#everyMs = Math.min(this.#everyMsMax, Math.max(firstTimeoutMs, paceMs ?? inTouchMs / 2 - tookMs))
   }
 
   /**

@@ -49,6 +49,7 @@ export class CitizenConnection implements Requester, Watcher {
   /** The negotiated protocol version; 0 until the hello is accepted. */
   version = 0
   window?: number
+  readonly lastServed = { id: 0, arrivedAt: 0 }
   cancelHelloTimeout: () => void = () => {}
   private readonly connection: Connection
   private readonly handlers: CitizenHandlers
@@ -80,6 +81,12 @@ export class CitizenConnection implements Requester, Watcher {
 
   get isCongested(): boolean {
     return this.gone || this.unreadBytes > REPLIES_BYTES_MAX
+  }
+
+  served(id: number, arrivedAt: number): void {
+    if (id <= this.lastServed.id) return
+    this.lastServed.id = id
+    this.lastServed.arrivedAt = arrivedAt
   }
 
   reply(reply: CitizenReply): void {

@@ -66,7 +66,8 @@ export class MergedRenewals {
     if (parts === undefined) return null
     this.byId.delete(reply.id)
     const all = reply.type === 'answer' ? leasesIn(reply.body) : null
-    if (all === null) return { replies: parts.map(({ id }) => ({ ...reply, id })), unanswered: [] }
+    if (reply.type === 'error' || all === null)
+      return { replies: parts.map(({ id }) => ({ ...reply, id })), unanswered: [] }
     const replies: Reply[] = []
     const unanswered: number[] = []
     let at = 0

@@ -1,0 +1,60 @@
+import { FakeParliament, FakePriest, serving } from '../../../../testing/citizen/fake-priest.ts'
+import { World } from '../../../../testing/citizen/world.ts'
+
+/** A mirror that is ready at time 0, and whose priest then answers no more reads. */
+async function setUp() {
+  const world = new World()
+  const parliament = new FakeParliament()
+  parliament.pass()
+  const priest = new FakePriest(world, 'alpha', parliament, { script: serving })
+  const citizen = world.citizen({ at: priest.url })
+  const mirror = citizen.mirror({ key: 'a' })
+  await world.until(mirror.ready)
+  const after = priest.asked('inquiry').at(-1)?.id ?? 0
+  priest.script = (request, ...rest) => (request.type === 'inquiry' ? null : serving(request, ...rest))
+  const push = (fields: { ms: number; after?: number }) => {
+    priest.say({ type: 'current', decree: 1, after, ...fields })
+    return world.pass(0)
+  }
+  /** Returns the time at which the mirror is out of touch. */
+  const lostAt = async () => {
+    while (mirror.inTouch) await world.pass(10)
+    return world.wallNow()
+  }
+  return { world, priest, citizen, mirror, after, push, lostAt }
+}
+
+test('a push counts from when its read began, less a tenth for drift, however late it arrives', async () => {
+  const { world, push, lostAt } = await setUp()
+  await world.pass(2_400)
+  await push({ ms: 1_000 })
+  expect(await lostAt()).toBe(900 + 5_000)
+})
+
+test('a push that has waited while the machine slept is as old as the wall clock says', async () => {
+  const { world, push, lostAt } = await setUp()
+  await world.pass(1_000)
+  world.sleep(2_000)
+  await push({ ms: 2_000 })
+  expect(await lostAt()).toBe(1_800 + 5_000)
+})
+
+test.each([
+  ['whose read would have begun in the future', (after: number) => ({ after, ms: 3_000 })],
+  ['that counts from an earlier request', (after: number) => ({ after: after - 1, ms: 2_000 })],
+])('a push %s is ignored', async (_, fields) => {
+  const { world, after, push, lostAt } = await setUp()
+  await world.pass(2_000)
+  await push(fields(after))
+  expect(await lostAt()).toBe(5_000)
+})
+
+test('a push whose read may have begun before a mirror does not make that one ready', async () => {
+  const { world, citizen, push } = await setUp()
+  await world.pass(1_000)
+  const second = citizen.mirror({ key: 'a' })
+  await world.pass(100)
+  await push({ ms: 900 })
+  expect(second.inTouch).toBe(false)
+  second.close()
+})
