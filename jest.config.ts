@@ -17,6 +17,7 @@ export const CHOSEN = {
     'packages/priest/test/load/gray-failures',
     'packages/simulator/test/seeds/drills',
     'packages/simulator/test/seeds/gate',
+    'packages/simulator/test/seeds/mirrors',
     'packages/synod/test/seeds/founding-races',
     'packages/wire/test/seeds/hostile',
   ],

@@ -1,6 +1,7 @@
 /** What a package does not export, and the tests of another one need. */
 
 export { SendQueue } from '../packages/citizen/src/calls/send-queue.ts'
+export { Touch } from '../packages/citizen/src/connection/touch.ts'
 export { LiveWatch } from '../packages/citizen/src/watches/live-watch.ts'
 export { OpenWatches } from '../packages/citizen/src/watches/watch.ts'
 export { readIsland } from '../packages/god/src/island/island-file.ts'

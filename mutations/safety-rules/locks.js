@@ -22,6 +22,11 @@ export const LOCKS = [
     test: [ACQUISITION_TEST, 'however late its answer was'],
   },
   {
+    name: 'answer-of-other-renewal',
+    edit: ['packages/priest/src/requests/merged-renewals.ts', 'at += count', 'at += 1'],
+    test: ['packages/priest/test/requests/merged-renewals.test.ts', 'the answer for its own leases'],
+  },
+  {
     name: 'unconfirmed-renewal',
     edit: [
       'packages/priest/src/requests/reads.ts',

@@ -1,6 +1,8 @@
 import { pastFault } from './entries.js'
 
 const WATCH_HISTORY = 'packages/citizen/test/watches/watch-history.heavy.test.ts'
+const TOUCH = 'packages/citizen/src/connection/touch.ts'
+const MIRROR_SEEDS = 'packages/simulator/test/seeds/mirrors.test.ts'
 
 /** @type {readonly import('./entries.js').SafetyRule[]} */
 export const WATCHES = [
@@ -75,6 +77,26 @@ export const WATCHES = [
       'standingOf(request.requester) === null)',
     ],
     test: ['packages/priest/test/requests/reads-of-mirrors.test.ts', 'while a watch of its citizen lacks changes'],
+  },
+  {
+    name: 'lagging-mirror-pushed',
+    edit: ['packages/priest/src/store/watches.ts', ' || this.catchUp.owes(watcher)) continue', ') continue'],
+    test: ['packages/citizen/test/watches/pushes.heavy.test.ts', 'that its priest owes changes gets no push'],
+  },
+  {
+    name: 'push-without-read',
+    edit: ['packages/priest/src/store/watch-confirmer.ts', ' || law.number < round.decree', ''],
+    test: [MIRROR_SEEDS, 'is clean'],
+  },
+  {
+    name: 'push-counted-from-arrival',
+    edit: [TOUCH, 'msSince(latest.asOf, this.#clock) - SLOWEST_RATE * ms', '0'],
+    test: [MIRROR_SEEDS, 'is clean'],
+  },
+  {
+    name: 'push-without-drift',
+    edit: [TOUCH, ' - SLOWEST_RATE * ms', ' - ms'],
+    test: ['packages/citizen/test/watches/pushes.test.ts', 'less a tenth for drift'],
   },
   {
     name: 'unconditional-commit',

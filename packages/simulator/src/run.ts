@@ -10,6 +10,7 @@ import { RARE_CASES } from './rare-cases.ts'
 import { accountsRun, deploysRun, programsRun } from './runs/client-runs.ts'
 import { drawsCopies, planOfCopies } from './runs/copies-phase.ts'
 import { mainRun } from './runs/main-run.ts'
+import { drawsMirrors, mirrorsRun, planOfMirrors } from './runs/mirrors-run.ts'
 import { drawsRestore, restoreRun } from './runs/restore-run.ts'
 import { type RunOptions, Site } from './runs/site.ts'
 import { RunFailed } from './runs/waits.ts'
@@ -29,6 +30,7 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
     drawsDeploys(seed) && simulateDeploys,
     drawsPrograms(seed) && simulatePrograms,
     drawsAccounts(seed) && simulateAccounts,
+    drawsMirrors(seed) && simulateMirrors,
     drawsRestore(seed) && simulateRestore,
     drawsDuels(outcome.plan) && simulateDuels,
     drawsCopies(outcome.plan) && simulateCopies,
@@ -64,6 +66,9 @@ export const simulateDeploys = (options: RunOptions): Promise<Outcome> => outcom
 /** Runs a seed's machines and faults while accounts are changed and revoked. */
 export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(accountsRun, options, planOfAccounts)
+
+/** Runs a seed's machines and faults with mirrors that are delayed, paused and cut off. */
+export const simulateMirrors = (options: RunOptions): Promise<Outcome> => outcomeOf(mirrorsRun, options, planOfMirrors)
 
 /** Runs a seed's machines and faults while the parliament is replaced under programs that use `followRestore`. */
 export const simulateRestore = (options: RunOptions): Promise<Outcome> => outcomeOf(restoreRun, options, planOfPrograms)

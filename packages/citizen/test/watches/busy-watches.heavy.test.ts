@@ -84,13 +84,14 @@ test('a busy watch leaves a frozen priest within a second', async () => {
 })
 
 test.each([
-  ['at most double the checks of a watch', null, 10],
-  ['add no check in a crowd', 3_000, 4],
-])('bursts of changes %s', async (_, paceMs, most) => {
+  ['add a check at most every 2.5 s', null, 3, 4],
+  ['add no check in a crowd', 3_000, 0, 1],
+])('bursts of changes %s', async (_, paceMs, least, most) => {
   const { paced } = Touch.prototype
-  const checks = jest.spyOn(Touch.prototype, 'paced').mockImplementation(function (this: Touch, tookMs) {
+  const pacing = jest.spyOn(Touch.prototype, 'paced').mockImplementation(function (this: Touch, tookMs) {
     paced.call(this, tookMs, paceMs)
   })
+  const checks = jest.spyOn(WatchFeed.prototype, 'checked')
   const { island, writer } = await setUp()
   await island.pass(2_500)
   checks.mockClear()
@@ -99,7 +100,7 @@ test.each([
     await island.pass(400)
   }
   const { length } = checks.mock.calls
-  checks.mockRestore()
-  expect(length).toBeGreaterThan(2)
+  for (const spy of [checks, pacing]) spy.mockRestore()
+  expect(length).toBeGreaterThanOrEqual(least)
   expect(length).toBeLessThanOrEqual(most)
 })

@@ -22,6 +22,8 @@ export class Links {
   /** The number of active cuts on each link. */
   private readonly cuts = new Map<string, number>()
   private readonly priests = new Set<string>()
+  /** How many extra ms the frames to some hosts take. */
+  readonly lagMs = new Map<string, number>()
   /** If set, links between priests have this throughput, and latency spikes are off. */
   steadyBytesPerMs: number | null = null
   bytesBetweenPriests = 0
@@ -91,6 +93,6 @@ export class Links {
     if (this.arePriests(from, to)) this.bytesBetweenPriests += bytes
     const isSpike = this.steadyBytesPerMs === null && spikeProbability > 0 && this.chance.happens(spikeProbability)
     const apartMs = latencyMs + (distanceMs[from] ?? 0) + (distanceMs[to] ?? 0)
-    return apartMs + this.chance.next() * jitterMs + (isSpike ? spikeMs : 0)
+    return apartMs + (this.lagMs.get(to) ?? 0) + this.chance.next() * jitterMs + (isSpike ? spikeMs : 0)
   }
 }
