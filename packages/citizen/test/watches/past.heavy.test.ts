@@ -65,6 +65,8 @@ test.each([1, 2, 4])('seed %d: each state from a priest is the one in its folder
       const name = `k/${draw(4)}${ENDS[draw(ENDS.length)]}`
       for (const what of [{ prefix: '' }, { prefix: name }, { key: name }]) {
         const told = (await past(what, before)) as PastEntry[]
+        // Keys expire meanwhile, and their decree may have pushed this state out of the folder too.
+        if (!Array.isArray(told) && before < storeOf(alpha).from) continue
         const stored = [...store.keys(what.prefix ?? name)].filter(({ key }) => what.key === undefined || key === name)
         const expected = stored.map(({ key, value, version, ...end }, at) => {
           const known = 'lease' in end ? 'lease' : 'ttlMs' in end ? 'ttl' : 'permanent'
