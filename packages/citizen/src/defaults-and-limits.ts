@@ -35,7 +35,7 @@ export let QUICK_MS = 300
 /** The maximum unanswered calls, queued or in flight. Further calls fail with OVERLOADED. */
 export let CALLS_MAX = 11_024
 /** The maximum bytes in the bodies and questions of those calls. A call that would exceed it fails with OVERLOADED. */
-export const CALL_BYTES_MAX = 256 * 1024 * 1024
+export let CALL_BYTES_MAX = 256 * 1024 * 1024
 /**
  * Requests are batched into a frame until it reaches this size. One more request of the largest size still keeps the
  * frame below CITIZEN_FRAME_BYTES_MAX.
@@ -142,6 +142,7 @@ drawable((draw) => {
   PETITION_BYTES_MAX = draw('PETITION_BYTES_MAX', PETITION_BYTES_MAX)
   QUICK_MS = draw('QUICK_MS', QUICK_MS)
   CALLS_MAX = draw('CALLS_MAX', CALLS_MAX)
+  CALL_BYTES_MAX = draw('CALL_BYTES_MAX', CALL_BYTES_MAX)
   FRAME_FILL_BYTES = draw('FRAME_FILL_BYTES', FRAME_FILL_BYTES)
   SWITCH_EVERY_MS = draw('SWITCH_EVERY_MS', SWITCH_EVERY_MS)
   PRESIDENT_RETRY_MS = draw('PRESIDENT_RETRY_MS', PRESIDENT_RETRY_MS)

@@ -58,9 +58,9 @@ export let READS_BYTES_MAX = 2 * 1024 * 1024
 /** Above this many bytes of unread replies, a requester gets errors instead of answers. */
 export let REPLIES_BYTES_MAX = 4 * 1024 * 1024
 /** Above this many bytes of unread replies, a citizen is disconnected. */
-export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
+export let CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** If all citizens' unread replies total more than this, those with the most are disconnected. */
-export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
+export let ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
 /**
  * Memory limit for the changes sent to watches in one iteration of the priest's loop. The same limit applies to the
  * replies that are left for the next iteration.
@@ -123,6 +123,8 @@ drawable((draw) => {
   FORWARDED_BYTES_MAX = draw('FORWARDED_BYTES_MAX', FORWARDED_BYTES_MAX)
   READS_BYTES_MAX = draw('READS_BYTES_MAX', READS_BYTES_MAX)
   REPLIES_BYTES_MAX = draw('REPLIES_BYTES_MAX', REPLIES_BYTES_MAX)
+  CITIZEN_REPLIES_BYTES_MAX = draw('CITIZEN_REPLIES_BYTES_MAX', CITIZEN_REPLIES_BYTES_MAX)
+  ALL_REPLIES_BYTES_MAX = draw('ALL_REPLIES_BYTES_MAX', ALL_REPLIES_BYTES_MAX)
   UNSENT_BYTES_MAX = draw('UNSENT_BYTES_MAX', UNSENT_BYTES_MAX)
   TURNS_MAX = draw('TURNS_MAX', TURNS_MAX)
   CLIENT_TURNS_MAX = draw('CLIENT_TURNS_MAX', CLIENT_TURNS_MAX)

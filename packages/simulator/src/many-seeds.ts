@@ -2,6 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { getPriority } from 'node:os'
 import { extname, join } from 'node:path'
 import { drawPlan } from './faults/draw-plan.ts'
+import { withDrawnLimits } from './faults/limits.ts'
 import type { Plan } from './faults/plan.ts'
 import type { Outcome } from './outcome.ts'
 import { planOfDrill } from './programs/drill-plan.ts'
@@ -93,7 +94,7 @@ const crashOf = (seed: number, why: string, runs: keyof typeof RUNS): Outcome =>
   seed,
   ending: 'crash',
   why,
-  plan: PLANS[runs](drawPlan(seed)),
+  plan: withDrawnLimits(PLANS[runs](drawPlan(seed))),
   trace: '',
   virtualMs: 0,
   actions: 0,

@@ -1,3 +1,5 @@
+import { type CitizenReply, type CitizenRequest, decodeTurnAnswer } from '@paxon/wire'
+
 /**
  * Situations that few runs reach. Bugs in their handling show only in those runs, so `simulate` reports how many seeds
  * reached each. They are detected from frames, logs, answers and decrees, without hooks in the product.
@@ -31,6 +33,8 @@ export const RARE_CASES = [
   'a fence refuses atomically',
   'an account is used after its access has ended',
   'a lock is held when its parliament is replaced',
+  'two watches of a client lag at once',
+  'two turns are granted at once',
 ] as const
 export type RareCase = (typeof RARE_CASES)[number]
 
@@ -60,6 +64,31 @@ export function rareCaseIn({ event, why, case: found }: LogFields): RareCase | n
       return 'a law is rebuilt'
     default:
       return null
+  }
+}
+
+/** Finds two of a kind at once in the frames between priests and clients. Code that handles one can fail with two. */
+export class Pairs {
+  private readonly reached: Set<RareCase>
+  /** When each turn ends that was granted and is still unused, by its id. */
+  private readonly turns = new Map<number, number>()
+
+  constructor(reached: Set<RareCase>) {
+    this.reached = reached
+  }
+
+  received(request: CitizenRequest): void {
+    const turn = request.type === 'inquiry' ? request.turn?.id : request.type === 'petition' ? request.turn : undefined
+    if (turn !== undefined) this.turns.delete(turn)
+  }
+
+  sent(reply: CitizenReply, to: CitizenRequest | undefined, now: number): void {
+    if (reply.type === 'seen' && reply.wrong === undefined && (reply.behind?.length ?? 0) > 1)
+      this.reached.add('two watches of a client lag at once')
+    if (reply.type !== 'answer' || to?.type !== 'inquiry' || to.turn === undefined) return
+    if (typeof decodeTurnAnswer(reply.body) === 'string') return
+    if (this.turns.values().some((endsAt) => endsAt > now)) this.reached.add('two turns are granted at once')
+    this.turns.set(to.turn.id, now + to.turn.ms)
   }
 }
 

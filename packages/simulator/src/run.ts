@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { stepChecks } from '@paxon/synod'
 import { drawPlan } from './faults/draw-plan.ts'
 import { drawsDuels, duelKindOf, planOfDuels } from './faults/duels.ts'
+import { limitsInForce, withDrawnLimits } from './faults/limits.ts'
 import type { Plan } from './faults/plan.ts'
 import type { Outcome } from './outcome.ts'
 import { drillKindOf, planOfDrill } from './programs/drill-plan.ts'
@@ -90,10 +91,12 @@ export const simulateCopies = (options: RunOptions): Promise<Outcome> => outcome
 /** Carries out `run` in virtual time. `derive` turns the seed's plan into that of this kind of run. */
 async function outcomeOf(
   run: (site: Site) => Promise<void>,
-  { changePlan = (plan) => plan, ...options }: RunOptions,
+  { changePlan = withDrawnLimits, ...options }: RunOptions,
   derive = (plan: Plan) => plan,
 ): Promise<Outcome> {
-  const site = new Site(changePlan(derive(drawPlan(options.seed))), options)
+  const plan = changePlan(derive(drawPlan(options.seed)))
+  using _limits = limitsInForce(plan)
+  const site = new Site(plan, options)
   const crash = (error: unknown) =>
     site.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   // When an internal assertion of the client library fails, the library recovers and only emits this warning. Count

@@ -11,7 +11,7 @@ import { rangeNamed } from './ranges.ts'
 import type { BudgetParts, TimeBudget } from './time-budget.ts'
 
 /** What a turn lasts beyond twice the time that the last attempt has needed, for a busy process or network. */
-const SPARE_MS = 100
+let SPARE_MS = 100
 /**
  * How long a function may hold up this citizen's next call on the same key. After this the next one starts anyway,
  * since the function may be hung, or waiting for that next call.
@@ -254,5 +254,6 @@ export class Contender {
 }
 
 drawable((draw) => {
+  SPARE_MS = draw('SPARE_MS', SPARE_MS)
   HOLD_UP_MS = draw('HOLD_UP_MS', HOLD_UP_MS)
 })

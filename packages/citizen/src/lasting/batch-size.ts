@@ -1,4 +1,4 @@
-import type { KeyChange } from '@paxon/law'
+import { drawable, type KeyChange } from '@paxon/law'
 import { BACKLOG_CHANGES, putsIn, type Room } from './backlog.ts'
 
 /** The resources that a batch used, each as a fraction of its limit. */
@@ -19,7 +19,7 @@ interface Sample {
  */
 const FILLED = 0.7
 /** The maximum growth factor between batches, since a few changes predict little about the rest. */
-const GROWTH_MAX = 4
+let GROWTH_MAX = 4
 
 /**
  * Sizes a consumer's batches. Puts have a limit of their own, because handlers often ignore deletions. With a single
@@ -108,3 +108,7 @@ class BatchSize {
     return fixed < 1 ? (changes * aim * (1 - fixed)) / (used - fixed) : proportional
   }
 }
+
+drawable((draw) => {
+  GROWTH_MAX = draw('GROWTH_MAX', GROWTH_MAX)
+})

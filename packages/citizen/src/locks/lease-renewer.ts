@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import {
+  drawable,
   endBody,
   LEASE_TTL_MS_MAX,
   LEASE_TTL_MS_MIN,
@@ -92,7 +93,7 @@ const CHECKS = 10
 const CHECK_MS_MAX = 1_000
 const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
 /** How many lost leases with unreleased locks are remembered. */
-const LAPSED_MAX = 100
+let LAPSED_MAX = 100
 
 /**
  * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
@@ -544,3 +545,7 @@ export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs
   const why = leaseTtlMsMin > LEASE_TTL_MS_MIN ? `, to be renewed in time with round trips of ${roundTripMs} ms` : ''
   throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}${why}.`)
 }
+
+drawable((draw) => {
+  LAPSED_MAX = draw('LAPSED_MAX', LAPSED_MAX)
+})

@@ -1,4 +1,4 @@
-import { ACQUIRE_LEVEL, lockBody, readLockAnswer, shareBody, stealBody } from '@paxon/law'
+import { ACQUIRE_LEVEL, drawable, lockBody, readLockAnswer, shareBody, stealBody } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { endsCall, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.ts'
@@ -388,10 +388,10 @@ const SHORT_LIVED_TTLS = 10
 const AGAIN_MS_MIN = 100
 
 /** The maximum number of locks per lease. Renewal answers list each lease's locks, and must stay short. */
-const SHARING_LOCKS_MAX = 100
+let SHARING_LOCKS_MAX = 100
 
 /** The maximum number of leases that a request searches for one to share. */
-const OFFERED_MAX = 64
+let OFFERED_MAX = 64
 
 /** A lease that several locks share. It is not renewed while it has no lock. */
 class SharedLease {
@@ -447,3 +447,8 @@ function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Pro
   })
   return Promise.race([promise, aborted]).finally(stopListening)
 }
+
+drawable((draw) => {
+  SHARING_LOCKS_MAX = draw('SHARING_LOCKS_MAX', SHARING_LOCKS_MAX)
+  OFFERED_MAX = draw('OFFERED_MAX', OFFERED_MAX)
+})

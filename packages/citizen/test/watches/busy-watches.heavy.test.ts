@@ -104,3 +104,23 @@ test.each([
   expect(length).toBeGreaterThanOrEqual(least)
   expect(length).toBeLessThanOrEqual(most)
 })
+
+test('two watches of one citizen that have both run out of credit each give every change', async () => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const watches = [citizen.watch({ key: 'large' }), citizen.watch({ key: 'large' })]
+  for (const watch of watches) await settled(island, watch.next())
+  const written: number[] = []
+  for (let i = 0; i < 20; i++) written.push((await settled(island, citizen.put('large', 'x'.repeat(100 * KIB)))).decree)
+  // Every 5 s the priest says up to which decree the other watches are complete.
+  await island.pass(6_000)
+  for (const watch of watches) {
+    const told: number[] = []
+    for (let reached = 0; reached < Math.max(...written);) {
+      const { value: event } = await settled(island, watch.next())
+      if (event.kind === 'change') told.push(event.decree)
+      reached = event.decree
+    }
+    expect(told).toEqual(written)
+  }
+})

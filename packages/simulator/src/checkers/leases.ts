@@ -1,4 +1,4 @@
-import { decodeEnvelope, KeyValueLaw, LawExecutor } from '@paxon/law'
+import { decodeEnvelope, KeyValueLaw, LawExecutor, RENEWED_MAX } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.ts'
 import { bodyOf, readJson } from '../world/law.ts'
@@ -194,12 +194,12 @@ class LeaseReplay {
       asked = readJson<Asked>(envelope.body)
     }
     if (this.living.size === 0) return
-    const leases = [...this.living]
-    const { leases: now } = this.ask<{ leases: readonly unknown[] }>({ renew: leases, queues: true })
-    for (const [index, lease] of leases.entries()) {
-      if (now[index] !== null) continue
-      this.living.delete(lease)
-      this.endedAt.set(lease, number)
+    for (const rest = [...this.living]; rest.length > 0;) {
+      const { leases: now } = this.ask<{ leases: unknown[] }>({ renew: rest.slice(0, RENEWED_MAX), queues: true })
+      for (const lease of rest.splice(0, now.length).filter((_, index) => now[index] === null)) {
+        this.living.delete(lease)
+        this.endedAt.set(lease, number)
+      }
     }
     for (const lock of this.locks) this.look(lock, number, asked.lock === lock ? asked : {})
   }

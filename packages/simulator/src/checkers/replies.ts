@@ -2,13 +2,14 @@ import {
   type DecreeEnvelope,
   type DecreeOutcome,
   decodeEnvelope,
+  EMPTY_QUESTION,
   isVoiding,
   type Law,
   LawExecutor,
   voidedIn,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
-import { type Answer, decodeSessionId } from '@paxon/wire'
+import { type Answer, decodeMirrorPace, decodeSessionId } from '@paxon/wire'
 import type { Verdict } from '../outcome.ts'
 import { readJson } from '../world/law.ts'
 import { type Exchange, idOf, type Timeline } from './timeline.ts'
@@ -75,6 +76,8 @@ function objectionToRead({ request, after }: Exchange<Request<'inquiry'>>, answe
   if (isFresh && answer.decree < after) return `a priest had answered with decree ${after} before it arrived`
   // The answer to a request for a turn has another format. The programs check what they make of it.
   if (request.turn !== undefined) return null
+  // A priest with many watching clients answers an empty read with the pause before the next one.
+  if (sameDecree(request.body, EMPTY_QUESTION) && decodeMirrorPace(answer.body) !== null) return null
   const atDecree = executor.inquire(request.body)
   if (atDecree.kind !== 'answered') return null
   // A priest lets locks age by its own clock since the last decree: never backwards, and all by the same time.

@@ -96,6 +96,10 @@ export class StoreModel {
   readonly operations = new Map<number, Operation>()
   /** The leases that were begun with a handle, by handle. */
   private readonly handles = new Map<number, number>()
+  /** For each tagged request for a lock, by the tag's id: its lease, and the decree of its last attempt. */
+  private readonly tagged = new Map<string, { readonly lease: number; readonly askedIn: number }>()
+  /** The last decree in which a tagged request has given up its lock. */
+  private givenUpIn = 0
   private readonly texts = new Map<number, string>()
 
   /** Returns the decrees whose operation has any of these parts in its JSON, apart from its conditions. */
@@ -126,6 +130,34 @@ export class StoreModel {
     this.operations.set(decree, operation)
     this.texts.set(decree, JSON.stringify({ ...operation, if: undefined }))
     return answer
+  }
+
+  /** Applies an attempt of a tagged request for a lock, or its withdrawal, and returns the answer. */
+  applyTagged(decree: number, id: string, asked: Extract<Operation, { op: 'acquire' | 'end' }>): object | null {
+    const known = this.tagged.get(id)
+    if (asked.op === 'end') {
+      const holds = this.locks
+        .allAfter(decree)
+        .some(([, { holders }]) => holders.some((one) => one.lease === asked.lease))
+      const isLatest = known?.lease === asked.lease && known.askedIn === asked.askedIn
+      if (holds || !isLatest || !this.end(decree, asked.lease)) return { ended: false }
+      this.tagged.delete(id)
+      this.givenUpIn = decree
+      return { ended: true }
+    }
+    if (known !== undefined) {
+      const { lease, askedIn } = known
+      this.tagged.set(id, { lease, askedIn: decree })
+      return { ...REFUSED, decree: lease, askedIn, answer: { lease } }
+    }
+    if (!asked.wait && !isFreeFor(this.lockAfter(decree, asked.lock), { ...asked, lease: decree })) {
+      this.givenUpIn = decree
+      return FAILED_TRY
+    }
+    this.tagged.set(id, { lease: decree, askedIn: decree })
+    // The caller of an attempt that is this late may have been told that its request is over.
+    const isLate = (asked.seen ?? decree) < this.givenUpIn
+    return this.apply(decree, isLate ? { op: 'lease', ttl: asked.ttl } : asked, () => undefined)
   }
 
   private answerTo(decree: number, asked: Operation, decreeOf: (seq: number) => number | undefined): object | null {
@@ -270,9 +302,8 @@ export class StoreModel {
     } else if (had !== undefined) {
       if (had.shared !== shared) return REFUSED
     } else {
-      const queued = { holders, waiting: [...waiting, place] }
-      if (!asked.wait && !(waiting.length === 0 && mayGrant(queued))) return FAILED_TRY
-      this.grant(decree, name, queued)
+      if (!asked.wait && !isFreeFor({ holders, waiting }, place)) return FAILED_TRY
+      this.grant(decree, name, { holders, waiting: [...waiting, place] })
     }
     const now = this.lockAfter(decree, name)
     const token = now.holders.find((each) => each.lease === lease)?.token ?? null
@@ -306,6 +337,9 @@ export function mayGrant(lock: Lock): boolean {
   if (first === undefined || holder === undefined) return first !== undefined
   return holder.shared === first.shared && lock.holders.length < permitsOf(lock)
 }
+
+const isFreeFor = ({ holders, waiting }: Lock, place: Place): boolean =>
+  waiting.length === 0 && mayGrant({ holders, waiting: [place] })
 
 const countOf = (entry: Entry | null): number | null =>
   entry === null ? 0 : /^-?\d+$/.test(entry.value) ? Number(entry.value) : null

@@ -4,6 +4,7 @@ import {
   type DecreeEnvelope,
   decodeEnvelope,
   getQuestion,
+  joined,
   type KeyValueLaw,
   LawExecutor,
   type LockState,
@@ -12,6 +13,7 @@ import {
   readOperation,
   type SweepEnvelope,
   TTL_BALLOT_LEVEL,
+  tagOf,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
 import type { Verdict } from '../outcome.ts'
@@ -21,8 +23,18 @@ import { idOf, type Timeline } from './timeline.ts'
 
 /** The replay continues from its own snapshot this often, so that anything that a snapshot omits shows soon. */
 const RESTORE_EVERY = 23
+/** A snapshot in pieces begins this often, and ends when the next one begins. */
+const SAVE_EVERY = 11
 /** The law counts whole milliseconds. */
 const ROUNDING_MS = 2
+
+/** A snapshot that was begun after decree `number`, and the bytes that it had at that moment. */
+interface Saving {
+  readonly number: number
+  readonly right: Uint8Array
+  readonly taken: Uint8Array[]
+  readonly rest: IteratorObject<Uint8Array>
+}
 
 /**
  * Replays the decrees in the built-in law and in a {@link StoreModel}, and compares each answer and each change. It
@@ -53,6 +65,7 @@ export class StoreChecker {
   private lastSweep = { ballot: '', time: 0 }
   private hasLimits = false
   private hasForgotten = false
+  private saving: Saving | null = null
 
   /** @param clockRate the speed of the fastest clock among the priests */
   constructor(timeline: Timeline, level: number, clockRate: number, verdict: Verdict) {
@@ -93,8 +106,33 @@ export class StoreChecker {
         this.applied(number, envelope, outcome.bytes)
       this.compareChanges(number)
       if (number % RESTORE_EVERY === 0) this.restore(number)
+      this.save(number)
       if (!this.verdict.isClean) return
     }
+    this.endSaving()
+  }
+
+  /**
+   * A priest goes on applying decrees while it writes a snapshot, and none of them may show in it. Of every second
+   * snapshot, the checker takes a piece after each decree. Of the others it takes none until the end.
+   */
+  private save(number: number): void {
+    const { saving, executor } = this
+    if (number % SAVE_EVERY === 0) {
+      this.endSaving()
+      const rest = Iterator.from(executor.snapshotInPieces())
+      this.saving = { number, rest, taken: [], right: executor.snapshot() }
+    } else if (saving !== null && saving.number % 2 === 0) {
+      const piece = saving.rest.next()
+      if (!piece.done) saving.taken.push(piece.value)
+    }
+  }
+
+  private endSaving(): void {
+    if (this.saving === null) return
+    const { number, rest, taken, right } = this.saving
+    if (!sameDecree(joined([...taken, ...rest]), right))
+      this.verdict.wrong(`the snapshot of decree ${number} changes if more decrees are applied while it is written`)
   }
 
   private applied(number: number, write: DecreeEnvelope, bytes: Uint8Array): void {
@@ -108,13 +146,17 @@ export class StoreChecker {
     if (answer.refused !== undefined && typeof operation !== 'string' && 'then' in operation) this.compareKeys(number)
     // Other checkers judge repeats of tagged writes and refusals for lack of room. Here they must change nothing.
     const lacksRoom = this.hasLimits && /bytes/.test(`${answer.refused}`)
-    if (typeof operation === 'string' || lacksRoom || readOnceRefusal(bytes) !== null) return
+    if (typeof operation === 'string' || lacksRoom) return
+    const [tag, what] = [tagOf(body), `the answer to ${textOfOperation(operation)}`]
+    if (tag !== null && (operation.op === 'acquire' || operation.op === 'end'))
+      return this.expect(number, what, answer, this.model.applyTagged(number, tag.id, operation))
+    if (readOnceRefusal(bytes) !== null) return
     this.hasLimits ||= operation.op === 'limit' || operation.op === 'limitPrefix'
     // A chained write may also fail because the answer to its predecessor was dropped.
     const decreeOf = (seq: number) =>
       !answer.ok && (seq <= acked || this.hasForgotten) ? undefined : this.written.get(idOf({ session, seq }))
     const right = this.model.apply(number, operation, decreeOf)
-    if (right !== null) this.expect(number, `the answer to ${textOfOperation(operation)}`, answer, right)
+    if (right !== null) this.expect(number, what, answer, right)
   }
 
   private named(number: number, [round]: BallotNumber): void {

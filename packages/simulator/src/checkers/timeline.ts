@@ -1,7 +1,8 @@
 import { decodeEnvelope, type Envelope, isRenewal, nameOfOperation, type RenewAnswer } from '@paxon/law'
 import type { Connection } from '@paxon/messenger'
-import type { Decree } from '@paxon/synod'
+import type { Ballot, Decree } from '@paxon/synod'
 import { BadFrame, type CitizenReply, type CitizenRequest, decodeReplies, decodeRequests } from '@paxon/wire'
+import { Pairs, type RareCase } from '../rare-cases.ts'
 import { readJson } from '../world/law.ts'
 import type { Tap } from '../world/process.ts'
 import type { Scheduler } from '../world/scheduler.ts'
@@ -12,11 +13,24 @@ type Reply = Extract<CitizenReply, { type: 'answer' | 'error' }>
 /** One request as a priest has received it, and that priest's reply. A retry is another exchange. */
 export interface Exchange<Request extends Asked = Asked> {
   readonly priest: string
+  /** The number of the client's connection. */
+  readonly connection: number
   readonly request: Request
   readonly arrivedAt: number
   /** The highest decree that any priest had named in an answer when the request arrived. */
   readonly after: number
   readonly replies: Reply[]
+}
+
+/** How a write was first sent to another priest. */
+interface Proposal {
+  readonly by: string
+  readonly ballot: string
+  /** When the first decree of that ballot was proposed, and when this one was. */
+  readonly proposesSince: number
+  readonly at: number
+  /** How many other writes were proposed before it. */
+  readonly place: number
 }
 
 /** A point in the handling of a request or a decree, at which a fault may be aimed. */
@@ -51,32 +65,38 @@ export class Timeline {
   /** The last decree that has changed a law at any priest. */
   applied = 0
   onMoment: ((moment: Moment) => void) | null = null
+  private readonly pairs: Pairs
   private readonly clock: Pick<Scheduler, 'now'>
   private readonly appliedTimes = new Map<number, number>()
   private readonly proposedTimes = new Map<string, number>()
+  private readonly firstProposals = new Map<string, Proposal>()
+  private readonly ballotTimes = new Map<string, number>()
   private readonly attempts = new Map<string, Exchange[]>()
   private readonly reliances = new Set<Reliance>()
   private answeredTo = 0
 
-  constructor(clock: Pick<Scheduler, 'now'>) {
+  constructor(clock: Pick<Scheduler, 'now'>, reached = new Set<RareCase>()) {
+    this.pairs = new Pairs(reached)
     this.clock = clock
   }
 
   /** Returns the observer of one priest's connections. */
   tapOf(priest: string): Tap {
     const open = new WeakMap<Connection, Map<number, Exchange[]>>()
+    const numbers = new WeakMap<Connection, number>()
     const tell = (kind: string, { remote }: Connection) => this.onMoment?.({ kind, priest, client: remote })
     return {
       received: (on, frame) => {
         for (const request of messagesIn(decodeRequests, frame)) {
           if (request.type === 'hello') {
             open.set(on, new Map())
-            this.clients.push(on.remote)
+            numbers.set(on, this.clients.push(on.remote))
           }
+          this.pairs.received(request)
           if (this.onMoment !== null) tell(`receives ${kindOf(request)}`, on)
           if (request.type !== 'petition' && request.type !== 'inquiry' && request.type !== 'session') continue
           const earlier = open.get(on)?.get(request.id)?.filter(isOpen) ?? []
-          open.get(on)?.set(request.id, [...earlier, this.arrived(priest, request, earlier[0])])
+          open.get(on)?.set(request.id, [...earlier, this.arrived(priest, numbers.get(on) ?? 0, request, earlier[0])])
         }
       },
       sent: (on, frame) => {
@@ -86,6 +106,7 @@ export class Timeline {
           const attempts = isReply ? exchanges?.get(reply.id) : undefined
           const exchange = attempts?.find(isOpen) ?? attempts?.at(-1)
           if (isReply) exchange?.replies.push(reply)
+          this.pairs.sent(reply, exchange?.request, this.clock.now)
           if (reply.type === 'answer' && exchange !== undefined)
             this.answeredTo = Math.max(this.answeredTo, reply.decree)
           if (this.onMoment !== null)
@@ -96,8 +117,16 @@ export class Timeline {
   }
 
   /** @param twin an open attempt with the same id. Their replies cannot be told apart, so both count as that one. */
-  private arrived(priest: string, request: Asked, twin?: Exchange): Exchange {
-    const exchange = { priest, request, arrivedAt: this.clock.now, after: this.answeredTo, ...twin, replies: [] }
+  private arrived(priest: string, connection: number, request: Asked, twin?: Exchange): Exchange {
+    const exchange = {
+      priest,
+      connection,
+      request,
+      arrivedAt: this.clock.now,
+      after: this.answeredTo,
+      ...twin,
+      replies: [],
+    }
     this.exchanges.push(exchange)
     if (request.type === 'petition') this.attempts.set(idOf(request), [...this.attemptsOf(request), exchange])
     return exchange
@@ -121,14 +150,21 @@ export class Timeline {
     return this.attempts.get(idOf(write)) ?? []
   }
 
-  proposed(priest: string, decrees: readonly Decree[]): void {
+  proposed(inBallot: Ballot, decrees: readonly Decree[]): void {
+    const [priest, ballot, at] = [inBallot.by.name, JSON.stringify(inBallot), this.clock.now]
+    const proposesSince = this.ballotTimes.getOrInsert(ballot, at)
     for (const envelope of decrees.map((decree) => (decree.length === 0 ? null : decodeEnvelope(decree)))) {
       if (envelope === null) continue
       this.onMoment?.({ kind: `proposes ${kindOfDecree(envelope)}`, priest })
       if (envelope.kind !== 'decree') continue
-      const id = `${idOf(envelope)} ${envelope.time}`
-      if (!this.proposedTimes.has(id)) this.proposedTimes.set(id, this.clock.now)
+      this.proposedTimes.getOrInsert(`${idOf(envelope)} ${envelope.time}`, at)
+      const place = this.firstProposals.size
+      this.firstProposals.getOrInsert(idOf(envelope), { by: priest, ballot, proposesSince, at, place })
     }
+  }
+
+  firstProposalOf(write: Numbered): Proposal | undefined {
+    return this.firstProposals.get(idOf(write))
   }
 
   /** When a write's decree was first sent to another priest; undefined if it never was. */

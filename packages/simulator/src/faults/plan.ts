@@ -25,8 +25,10 @@ export interface Plan {
   readonly counters: number
   /** Null if all values are small. */
   readonly largeValues: LargeValuesPlan | null
-  /** Null for the product's default limits. */
+  /** The limits that are options of a priest; null for their defaults. */
   readonly limits: LimitsPlan | null
+  /** The limits of `limits.ts` that are not as in production, by name. All priests and clients have the same. */
+  readonly drawnLimits?: Readonly<Record<string, number>>
   /** Null if nobody takes leases or locks. */
   readonly leases: LeasesPlan | null
   /**

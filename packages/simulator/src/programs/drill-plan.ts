@@ -23,7 +23,16 @@ const HELD_SHARE = 0.15
 const HEAVY_SHARE = 0.15
 const NEVER_MS = 1e9
 /** The jobs that depend most on sessions, leases and retries get more drills. */
-const DRAWN_JOBS: readonly Job[] = [...JOBS, ...DRILL_JOBS, 'write', 'keys', 'keys', 'keys', 'share', 'share']
+const FAVOURED: readonly Job[] = ['write', 'keys', 'keys', 'keys', 'share', 'share']
+/**
+ * These jobs reach the rare cases of two at once, and disturb no other job. So one service may have each of them besides
+ * the jobs of its drill, in this fraction of the drills.
+ */
+const BESIDE = [
+  ['watch', 0.4],
+  ['stream', 0.3],
+] as const
+const DRAWN_JOBS: readonly Job[] = [...JOBS, ...DRILL_JOBS, ...FAVOURED]
 
 /** The fractions of drills that have the clients of an extra run instead of programs. Those take longer. */
 const OTHER_KINDS = { accounts: 0.05, restore: 0.025, deploys: 0.015, roll: 0.025 } as const
@@ -93,9 +102,10 @@ function withPrograms(usual: Plan): Plan {
   const ttlMs = chance.pick([1_000, 1_000, 1_500])
   const safetyMs = isRace ? 700 : chance.logBetween(1_500, 4_000)
   const thinkMs = chance.logBetween(25, 150) * jobs.length
+  const beside = BESIDE.flatMap(([job, share]) => (!isRace && chance.happens(share) ? [job] : []))
   const services = Array.from({ length: chance.integer(2, 3) }, (_, i): ServicePlan => {
     const share = () => chance.pick([0, 0, 0, 0.1, 0.3])
-    const own = jobs.filter(() => i < 2 || chance.happens(0.7))
+    const own = [...new Set([...jobs.filter(() => i < 2 || chance.happens(0.7)), ...(i === 1 ? beside : [])])]
     return {
       name: `p${i + 1}`,
       at: chance.happens(0.5) ? names : [chance.pick(names)],
@@ -119,9 +129,9 @@ function withPrograms(usual: Plan): Plan {
       awayMs: chance.logBetween(10, 500),
     }
   })
-  const guests = (name: string): WriterPlan[] => {
+  const guests = (name: string, share: number): WriterPlan[] => {
     const steady = { at: names, learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
-    return chance.happens(0.08) ? [{ ...steady, name, thinkMs: 60, ttlMsMax: ttlMs }] : []
+    return chance.happens(share) ? [{ ...steady, name, thinkMs: 60, ttlMsMax: ttlMs }] : []
   }
   // With few kinds of strikes, the same one often comes twice in a row.
   const strikeShare = chance.pick([0, 0.1, 0.3, 0.5])
@@ -158,8 +168,8 @@ function withPrograms(usual: Plan): Plan {
     snapshots: chance.happens(0.4)
       ? { snapshotIntervals: { decrees: Math.round(chance.logBetween(8, 60)), bytes: 50_000 }, history }
       : null,
-    limiters: guests('limiter'),
-    repeaters: guests('repeater'),
+    limiters: guests('limiter', 0.08),
+    repeaters: guests('repeater', 0.2),
     faults: harmsLedgers ? { [chance.pick(FAULTS.filter(isLedgerFault))]: safetyMs / 2 } : {},
     faultMs: [5, chance.logBetween(50, 1_500)],
     pauseMs: [100, 1_500],

@@ -59,9 +59,15 @@ export function mirror(program: Program, chance: Chance): Goal {
 export function watchBriefly(program: Program, chance: Chance): void {
   const { citizen, scene } = program
   const { histories } = scene.world
+  // Slow readers stay longer, so that their watches run out of credit and have to catch up.
+  const [stalls, lifeMs] = scene.habit('reads slowly', 0.6) ? [0.5, 400] : [0.1, 5]
   const watch = (task: Chance) => async (call: Call) => {
     // No other key begins with one of these keys, so the checker can take it for a prefix.
-    const keys: Keys = task.pick([{ prefix: CELLS }, { prefix: KEYS }, { key: drawCell(task) }, { key: `${KEYS}a` }])
+    const keys = task.pick<Keys>([
+      ...['', '', '', CELLS, KEYS].map((prefix) => ({ prefix })),
+      { key: drawCell(task) },
+      { key: `${KEYS}a` },
+    ])
     const events: WatchEvent[] = []
     const [lostTo, unreadableTo] = [new Map<WatchEvent, number>(), new Map<WatchEvent, number>()]
     const prefix = 'key' in keys ? keys.key : keys.prefix
@@ -74,17 +80,17 @@ export function watchBriefly(program: Program, chance: Chance): void {
     })
     do {
       const stop = new AbortController()
-      program.process.clock.after(task.logBetween(5, 1_000), () => stop.abort())
+      program.process.clock.after(task.logBetween(lifeMs, 1_000 + lifeMs), () => stop.abort())
       for await (const event of citizen.watch(keys, { after: events.at(-1)?.cursor, signal: stop.signal })) {
         events.push(event)
         lostTo.set(event, histories.look())
         unreadableTo.set(event, histories.unreadableTo)
-        if (task.happens(0.1)) await program.wait(task.logBetween(1, 200))
+        if (task.happens(stalls)) await program.wait(task.logBetween(1, 300), stop.signal)
       }
       await program.wait(task.logBetween(1, 300))
     } while (!program.isEnding && !scene.isCalm && task.happens(0.7))
   }
-  for (const task of [chance.split(1), chance.split(2)])
+  for (const task of [1, 2, 3].map((each) => chance.split(each)))
     void program.repeat(task, () => program.call('watch', watch(task)))
 }
 

@@ -10,6 +10,7 @@ import { checkRepeats } from '../checkers/repeats.ts'
 import { checkReplies } from '../checkers/replies.ts'
 import { checkIdentities, checkToldRolls } from '../checkers/seats.ts'
 import { checkWatches } from '../checkers/watches.ts'
+import { checkWriteOrder } from '../checkers/write-order.ts'
 import type { Plan } from '../faults/plan.ts'
 import { type Call, callText } from '../world/history.ts'
 import { SimulatedLaw } from '../world/law.ts'
@@ -48,6 +49,7 @@ export function checkLedgers({ hosts, world }: Site): void {
 export function checkAllReplies(site: Site): void {
   const { verdict, timeline, monitor } = site.world
   checkReplies(timeline, monitor.agreement.withoutGaps, formatOf(site), newLaw(site.plan), verdict)
+  checkWriteOrder(timeline, site.plan.messengers, verdict)
 }
 
 /** Checks the paper's invariants, and the priests' records of their messages. */

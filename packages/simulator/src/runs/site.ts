@@ -32,7 +32,7 @@ export interface RunOptions {
   readonly seed: number
   /** Called with each line of the run's log. */
   readonly onLine?: ((line: string) => void) | undefined
-  /** Modifies the plan generated from the seed. */
+  /** Modifies the plan generated from the seed. The run then has only the `drawnLimits` that this function adds. */
   readonly changePlan?: ((plan: Plan) => Plan) | undefined
   /** For tests that plant a fault between a priest and its disk. */
   readonly wrapDisk?: ((disk: SimulatedDisk) => Disk) | undefined
@@ -92,7 +92,7 @@ export class Site {
     const priests = [...plan.priests, ...(plan.rollChanges?.spares ?? [])]
     this.machines = priests.map((priest) => new PriestHost(this.world, priest, chance.split(priest.name)))
     this.world.monitor.hosts = this.machines
-    this.world.monitor.onProposal = ({ ballot, decrees }) => this.world.timeline.proposed(ballot.by.name, decrees)
+    this.world.monitor.onProposal = ({ ballot, decrees }) => this.world.timeline.proposed(ballot, decrees)
     const names = plan.priests.map(({ name }) => name)
     this.roll = names
     this.god = new GodHost(this.world, { host: GOD, names, alpha: plan.alpha }, chance.split(GOD))
@@ -190,7 +190,7 @@ export const checkersOf = ({
   trace,
   reached,
 }: Pick<World, 'plan' | 'scheduler' | 'verdict' | 'trace' | 'reached'>) => ({
-  timeline: new Timeline(scheduler),
+  timeline: new Timeline(scheduler, reached),
   monitor: new Monitor(verdict, trace, plan, reached),
   leases: new LeaseChecker(verdict),
   expiry: new ExpiryChecker(verdict),

@@ -1,10 +1,11 @@
 import { PROGRAM } from '../../../../testing/processes/command-server.ts'
 import { Process } from '../../../../testing/processes/process.js'
 import { drawsDuels } from '../../src/faults/duels.ts'
+import { withDrawnLimits } from '../../src/faults/limits.ts'
 import { drawPlan, type Plan } from '../../src/index.ts'
 import { RARE_CASES, type RareCase } from '../../src/rare-cases.ts'
 import { drawsDeploys } from '../../src/world/deploys.ts'
-import { CORRUPTED, PROGRAMS, type Seeds, seedsOf, WHOLE } from './gate-seeds.ts'
+import { CORRUPTED, DRILLS, PROGRAMS, type Seeds, seedsOf, WHOLE } from './gate-seeds.ts'
 
 /** The seeds take a few minutes of one processor. The command itself ends a seed that stands still. */
 const RUN_MS = 1_800_000
@@ -29,6 +30,7 @@ async function reachedBy({ seed, seeds }: Seeds, ...flags: string[]) {
 
 test("the gate's seeds are clean, and reach each rare case", async () => {
   const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs'), await reachedBy(CORRUPTED)]
+  counts.push(await reachedBy(DRILLS, '--drills'))
   const missed = RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))
   expect(missed.filter((name) => name !== TOO_RARE)).toEqual([])
 })
@@ -37,6 +39,7 @@ test.each<[string, (plan: Plan) => unknown]>([
   ['large values', ({ largeValues }) => largeValues],
   ['priests that are far apart', ({ links }) => links.distanceMs.alpha],
   ['low limits', ({ limits }) => limits?.requestLimits?.waitingMax],
+  ['drawn limits', (plan) => withDrawnLimits(plan).drawnLimits?.PIECE_BYTES],
   ['slow processors', ({ priests }) => priests[0]?.processor],
   ['older releases', ({ olderReleaseShare }) => olderReleaseShare],
   ['data of an old feature level', ({ foundingLevel }) => foundingLevel],

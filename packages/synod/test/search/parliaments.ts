@@ -37,7 +37,12 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
     alpha: chance.pick(hasLedgerFaults || hasRollChanges ? [1, 2, 3, 4] : [1, 2, 3, 8, 64]),
     rankMs: chance.pick([0, 10, 100]),
     pageDecrees: chance.pick([1, 3, 100]),
-    bounds: { pageBytes: chance.pick([1, 1_000, 1_000]), ...(chance.happens(0.25) ? tightBounds(chance) : {}) },
+    // The middling sizes give pages of two and of three decrees.
+    bounds: {
+      pageBytes: chance.pick([1, 1, 25, 40, 1_000, 1_000]),
+      ...(chance.happens(0.25) ? tightBounds(chance) : {}),
+    },
+    thresholds: drawnThresholds(chance),
     firstLevel,
     latestLevel: firstLevel + (chance.happens(0.25) ? 1 : 0),
     lastResorts: chance.happens(0.1) ? 1 : 0,
@@ -48,6 +53,25 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
   }
 }
 
+/** The small and the middling value of each threshold. */
+export const THRESHOLDS: Readonly<Record<string, readonly number[]>> = {
+  BYTES_AT_FIRST: [4, 40],
+  BYTES_AT_LEAST: [2, 20],
+  CAPACITY_MIN: [2, 8],
+  DECREES_LEARNT_MAX: [1, 4],
+  REPORT_MS: [0, 50],
+  REQUESTS_PER_BEAT_MAX: [2, 4],
+  ROUNDS_MAX: [2, 4],
+  // A clock stands still between two acts, so only 0 makes every round slow.
+  SLOW_ROUND_MS: [0, 0],
+  STALLED_RECORDS_MAX: [2, 6],
+}
+
+function drawnThresholds(chance: Chance): Setup['thresholds'] {
+  const drawn = Object.entries(THRESHOLDS).filter(() => chance.happens(0.4))
+  return Object.fromEntries(drawn.map(([name, values]) => [name, chance.pick(values)]))
+}
+
 /** Limits so low that a few small decrees reach them. */
 const tightBounds = (chance: Chance): Setup['bounds'] => ({
   aheadWindows: chance.pick([1, 2, 16]),
@@ -55,6 +79,6 @@ const tightBounds = (chance: Chance): Setup['bounds'] => ({
   lagWindows: chance.pick([0, 1, 2]),
   underWayBytes: chance.pick([2, 8, 1_000]),
   chosenBytes: chance.pick([1, 5, 1_000]),
-  lastVoteBytes: chance.pick([1, 1_000]),
+  lastVoteBytes: chance.pick([1, 20, 1_000]),
   inquiries: chance.pick([1, 2, 10_000]),
 })

@@ -83,6 +83,11 @@ export class Priest {
     ;[this.core, this.law] = this.open()
   }
 
+  /** How many rounds of heartbeats that confirm reads its core has in flight. */
+  get roundsOfReads(): number {
+    return Reflect.get(this.core, 'inquiries').rounds.length
+  }
+
   // Starting and stopping.
 
   start(latestLevel: number): void {

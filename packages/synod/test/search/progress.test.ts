@@ -9,6 +9,7 @@ const SETUP: Setup = {
   rankMs: 100,
   pageDecrees: 100,
   bounds: {},
+  thresholds: {},
   firstLevel: 1,
   latestLevel: 1,
   lastResorts: 0,

@@ -19,6 +19,8 @@ export interface Setup {
   /** How many decrees a page holds for a priest that catches up. */
   readonly pageDecrees: number
   readonly bounds: Partial<Bounds>
+  /** The thresholds of `timeouts-and-limits.ts` that are not as in production, by name. */
+  readonly thresholds: Readonly<Record<string, number>>
   /** The feature level of the founding, and the highest one that a priest's program may support. */
   readonly firstLevel: number
   readonly latestLevel: number

@@ -1,5 +1,6 @@
-import { LastVotes } from '../../src/index.ts'
+import { drawThresholds, LastVotes } from '../../src/index.ts'
 import { Readmission } from '../../src/membership/readmission.ts'
+import { THRESHOLDS } from './parliaments.ts'
 import { type Failure, replay } from './run.ts'
 import { packed, unpacked } from './schedule.ts'
 import { Search } from './search.ts'
@@ -18,9 +19,17 @@ test(`${RUNS} runs from seed ${SEED} keep the guarantees and I1 to I7, and make 
   if (failure !== null) throw new Error(reportOf(shrink(failure)))
   const count = (name: string) => search.cases.get(name) ?? 0
   const wanted = ['refused', 'changes the roll', 'raises', 'in doubt', 'readmitted', 'skips ahead', 'left', 'recovers']
+  wanted.push('two rounds of reads at once')
   expect(wanted.filter((name) => count(name) < RUNS / 100)).toEqual([])
   expect(count('owes no progress')).toBeLessThan(count('recovers') / 4)
 }, 600_000)
+
+test('the search draws each threshold of the core', () => {
+  drawThresholds((name, value) => {
+    expect(THRESHOLDS).toHaveProperty([name])
+    return value
+  })
+})
 
 function firstFailure(): Failure {
   const failure = new Search(SEED).run(RUNS)

@@ -3,6 +3,7 @@ import type { Schedule, Setup } from './schedule.ts'
 
 const SIMPLER_SETUPS: readonly Partial<Setup>[] = [
   { bounds: {} },
+  { thresholds: {} },
   { hasSlowLaws: false },
   { hasLongIterations: false },
   { lastResorts: 0 },

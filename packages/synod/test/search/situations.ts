@@ -29,6 +29,7 @@ function causeOf({ guarantees }: World, priest: Priest, event: Event): number {
   if (event.type === 'Received') hash = mix(hash, shapeOf(event.message, priest))
   if (role !== 'follower') hash = mix(hash, order(core.lastTried, core.nextBal))
   hash = mix(mix(hash, guarantees.hasPetitions(core)), guarantees.hasInquiries(core))
+  hash = mix(hash, priest.roundsOfReads > 1)
   hash = mix(mix(hash, isInDoubt), core.missingAfter < core.passedTo)
   return mix(mix(mix(hash, core.isBehind), core.learnerReason !== null), stageOfRoll(priest))
 }

@@ -3,6 +3,7 @@ import {
   type Ballot,
   type Birth,
   birthOf,
+  drawThresholds,
   type Effects,
   type Event,
   heldToOf,
@@ -28,6 +29,9 @@ export interface Link {
 /** A priest that handles more messages of its own in a row is taken to be in an endless loop. */
 const OWN_LETTERS_MAX = 1_000
 
+/** The thresholds of production. Those of a world stay in force until the next world is made. */
+const USUAL_THRESHOLDS = new Map<string, number>()
+
 /** Priests and the links between them. Nothing happens here except through an act. An act throws if a check fails. */
 export class World implements Surroundings {
   readonly setup: Setup
@@ -51,6 +55,10 @@ export class World implements Surroundings {
     this.setup = setup
     this.tell = tell
     stepChecks.areOn = setup.hasStepChecks
+    drawThresholds((name, value) => {
+      const usual = USUAL_THRESHOLDS.getOrInsert(name, value)
+      return setup.thresholds[name] ?? usual
+    })
     const seats = SEATS.slice(0, setup.founders + setup.spares)
     this.founding = seats.slice(0, setup.founders)
     this.watcher = new Watcher(this.founding, setup.alpha)
@@ -94,6 +102,7 @@ export class World implements Surroundings {
     const effects = priest.core.step(event, priest.now)
     afterStep?.(effects)
     for (const notice of effects.notices) this.cases.add(notice.event)
+    if (priest.roundsOfReads > 1) this.cases.add('two rounds of reads at once')
     if (event.type === 'Applied' && event.plan?.isSettled === false) this.cases.add('changes the roll')
     if (event.type === 'Applied' && !this.setup.hasLedgerFaults) this.checkOldRollIsUnneeded()
     if (isTurningPoint(priest, event, effects)) this.stirred = priest
