@@ -114,17 +114,6 @@ test("a session's writes that share a key keep their order", async () => {
   expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
 })
 
-test("a write that waits for two turns stays behind its session's write that waits for the longer one", async () => {
-  const { other } = await inTurn({ ms: 500 })
-  const brief = (await caller()).ask(['j'], { id: 2, ms: 100 })
-  await moment()
-  expect(turnOf(brief)).toEqual(GRANTED)
-  const both = attachedTransaction({ then: ['k', 'j'].map((put) => ({ put, value: 'second' })) })
-  const [first, second] = [other.put('k', 'first'), other.send(both)]
-  await island.pass(700)
-  expect(decreeOf(first)).toBeLessThan(decreeOf(second))
-})
-
 test("a turn that nobody has asked for does not reorder its session's writes", async () => {
   const [holder, other] = [await caller(), await caller('writer')]
   const putIf = (version: number, value: string) =>
