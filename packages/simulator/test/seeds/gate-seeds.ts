@@ -5,9 +5,9 @@
  */
 export const WHOLE = { seed: 7_969, seeds: 60 } as const
 export const PROGRAMS = { seed: 209, seeds: 32 } as const
-export const DRILLS = { seed: 2_019, seeds: 15 } as const
-/** In the first of these a client reads a corrupted value, which few seeds reach. */
-export const CORRUPTED = { seed: 5_497, seeds: 2 } as const
+export const DRILLS = { seed: 700_001, seeds: 20 } as const
+/** Few seeds show a client a corrupted value. These do, since a busy client stays at the priest whose law goes wrong. */
+export const CORRUPTED = [14_652, 22_400] as const
 
 export interface Seeds {
   readonly seed: number

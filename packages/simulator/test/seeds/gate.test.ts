@@ -29,8 +29,9 @@ async function reachedBy({ seed, seeds }: Seeds, ...flags: string[]) {
 }
 
 test("the gate's seeds are clean, and reach each rare case", async () => {
-  const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs'), await reachedBy(CORRUPTED)]
-  counts.push(await reachedBy(DRILLS, '--drills'))
+  const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs'), await reachedBy(DRILLS, '--drills')]
+  // The command counts the rare cases only for several seeds.
+  for (const seed of CORRUPTED) counts.push(await reachedBy({ seed, seeds: 2 }))
   const missed = RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))
   expect(missed.filter((name) => name !== TOO_RARE)).toEqual([])
 })
