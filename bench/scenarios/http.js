@@ -1,9 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { Agent, request } from 'node:https'
-import { text } from 'node:stream/consumers'
-import { createSecureContext } from 'node:tls'
 import { httpToken } from '@paxon/messenger'
-import { entryOf, inParallel, keyOf, timed, times } from '../measure.js'
+import { httpCaller } from '../http-caller.js'
+import { cpuTimeOf, entryOf, inParallel, keyOf, timed, times } from '../measure.js'
 import { urlOf, urlsOf } from '../sides.js'
 import { VALUE } from '../values.js'
 
@@ -34,25 +32,31 @@ export const scenario = {
       const client = await run.started(clientOf(side))
       await inParallel(KEYS, 64, client.put)
       const seconds = run.plan['warm-up'] / Object.keys(CASES).length
-      for (const { call, callers } of Object.values(CASES)) await rateOf(client[call], callers, seconds)
+      for (const { call, callers } of Object.values(CASES)) await callsIn(client[call], callers, seconds)
       clients[name] = client
     }
     await run.measureEach(async (side, name) => {
       const { title, call, callers } = entryOf(CASES, name)
-      return { [title]: [await rateOf(entryOf(clients, side)[call], callers, run.plan.seconds), '/s'] }
+      const client = entryOf(clients, side)
+      const cpuBefore = cpuTimeOf(client.pids)
+      const { count, ms } = await callsIn(client[call], callers, run.plan.seconds)
+      return {
+        [title]: [(1_000 * count) / ms, '/s'],
+        [`${title}: the servers' CPU time for each`]: [(cpuTimeOf(client.pids) - cpuBefore) / count, 'µs'],
+      }
     })
   },
 }
 
 /** @param {(n: number) => Promise<unknown>} call @param {number} callers @param {number} seconds */
-async function rateOf(call, callers, seconds) {
+async function callsIn(call, callers, seconds) {
   const end = performance.now() + 1_000 * seconds
   let count = 0
   const repeat = async () => {
     while (performance.now() < end) await call(count++ % KEYS)
   }
   const ms = await timed(() => Promise.all(times(callers, repeat)))
-  return (1_000 * count) / ms
+  return { count, ms }
 }
 
 /** Both systems get JSON by POST through the same code. @param {import('../measure.js').Side} side */
@@ -60,29 +64,17 @@ async function clientOf(side) {
   const { cluster, secure } = side
   const leader = await urlOf(side, 'president')
   const url = secure?.at[urlsOf(side).indexOf(leader)] ?? leader.replace('wss:', 'https:')
-  const secureContext = createSecureContext({ ca: `${secure?.ca ?? cluster?.access.tls?.ca}` })
-  const agent = new Agent({ secureContext, servername: 'localhost', keepAlive: true })
   const headers = cluster ? { authorization: `Bearer ${httpToken(`${cluster.access.secret}`)}` } : {}
   const [put, get] = cluster ? ['v1/put', 'v1/get'] : ['v3/kv/put', 'v3/kv/range']
   const encoded = (/** @type {string} */ plain) => (cluster ? plain : Buffer.from(plain).toString('base64'))
-
-  /** @param {string} path @param {object} body @param {Record<string, string>} [more] headers */
-  async function post(path, body, more) {
-    const options = { method: 'POST', agent, headers: { ...headers, ...more } }
-    /** @type {import('node:http').IncomingMessage} */
-    const answer = await new Promise((done, fail) =>
-      request(`${url}/${path}`, options, done).on('error', fail).end(JSON.stringify(body)),
-    )
-    const json = await text(answer)
-    if (answer.statusCode !== 200) throw new Error(`${path} has got ${answer.statusCode}: ${json}`)
-    return JSON.parse(json)
-  }
+  const { post, stop } = httpCaller(url, `${secure?.ca ?? cluster?.access.tls?.ca}`, headers)
   const entry = (/** @type {number} */ n) => ({ key: encoded(keyOf(n)), value: encoded(VALUE) })
   return {
     put: (/** @type {number} */ n) => post(put, entry(n)),
     // etcd ignores the header.
     keyedPut: (/** @type {number} */ n) => post(put, entry(n), { 'idempotency-key': randomUUID() }),
     get: (/** @type {number} */ n) => post(get, { key: encoded(keyOf(n)) }),
-    stop: () => agent.destroy(),
+    stop,
+    pids: side.pids,
   }
 }
