@@ -161,7 +161,6 @@ export class PriestLoop {
   /** This priest's last request for missed decrees (`PageWanted`), held back while the apply queue is half full. */
   private heldQuestion: { readonly to: Name; readonly message: Message } | null = null
   private lastTickAt: number
-  private syncsSinceTick = 0
   /** When the timer fires for the next tick. */
   private dueAt = Number.POSITIVE_INFINITY
   /**
@@ -207,7 +206,6 @@ export class PriestLoop {
   onSynced(position: number, batch: number, tookMs?: number): void {
     invariant(position >= this.synced, 'a record that is durable stays so')
     this.synced = position
-    this.syncsSinceTick += 1
     this.restedAt = this.options.clock.now() + Math.min(tookMs ?? 0, REST_MS_MAX)
     let count = 0
     for (const { ledger, core } of this.positions) {
@@ -464,10 +462,7 @@ export class PriestLoop {
     this.postponedPages.delete(name)
   }
 
-  /**
-   * Sets the timer for the next tick. A running timer is kept unless it would fire too late, or much too early. While
-   * fsyncs follow each other, an early one is kept too, since each of them would set it again.
-   */
+  /** Sets the timer for the next tick. A running timer is kept unless it would fire too late, or much too early. */
   private sleep(): void {
     const { clock, core, ledger } = this.options
     const now = clock.now()
@@ -479,9 +474,8 @@ export class PriestLoop {
       this.lastTickAt + SLEEP_MS_MAX,
     )
     const dueAt = Math.max(now, wantedAt, this.lastTickAt + TICK_MS)
-    const isKept = this.dueAt <= dueAt && (dueAt < this.dueAt + TICK_MS || this.syncsSinceTick > 1)
     // Do not reschedule an overdue tick, since the core must learn how late it is.
-    if (this.isStopped || this.dueAt <= now || isKept) return
+    if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
     // A tick is due at most `SLEEP_MS_MAX` after the previous one. If that moment has already passed, it is still
     // recorded, so that the next tick reports how late it is.
@@ -501,7 +495,6 @@ export class PriestLoop {
     const now = clock.now()
     const lateMs = Math.max(0, now - this.dueAt)
     this.lastTickAt = now
-    this.syncsSinceTick = 0
     this.dueAt = Number.POSITIVE_INFINITY
     const stalledMs = ledger.syncingSince === null ? 0 : now - ledger.syncingSince
     this.step({ type: 'Tick', chance: chance(), lateMs, stalledMs })
