@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { httpToken } from '@paxon/messenger'
-import { refound } from 'paxon'
+import { Citizen, refound } from 'paxon'
 import { Cluster } from '../../testing/processes/cluster.js'
 import { setTeams } from '../../testing/processes/many-teams.js'
 import { programOf, THIS_BUILD } from '../../testing/processes/releases.js'
@@ -76,7 +76,8 @@ async function start(run, folder) {
     if ((await started.end(300_000)) !== 0) throw new Error(`${words.join(' ')} has failed. ${started}`)
     return (await started.ended).stdout
   }
-  const citizen = cluster.citizen(president, { deadlineMs: 60_000 })
+  const citizen = new Citizen({ ...cluster.access, at: cluster.urlOf(president), deadlineMs: 60_000 })
+  await run.started({ stop: () => citizen.close() })
   return { cluster, citizen, command, callerWith, http: await callerWith(cluster.access.secret) }
 }
 

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { accountChangeText } from '@paxon/law'
 import { AuthenticatedNetwork, nodeMac, systemClock, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import { CITIZEN_VERSIONS, decodeReplies, encodeRequests } from '@paxon/wire'
+import { Citizen } from 'paxon/client'
 
 const AT_ONCE = 32
 const DEADLINE_MS = 60_000
@@ -13,7 +14,8 @@ const DEADLINE_MS = 60_000
  */
 export async function setTeams(cluster, names, quotaBytes) {
   const president = await cluster.president()
-  const admin = cluster.citizen(president, { deadlineMs: DEADLINE_MS })
+  // A client of the cluster would wait for all priests after each quota.
+  const admin = new Citizen({ ...cluster.access, at: cluster.urlOf(president), deadlineMs: DEADLINE_MS })
   const after = (await admin.status()).applied
   const connection = await connect(cluster, president)
   try {
@@ -31,6 +33,7 @@ export async function setTeams(cluster, names, quotaBytes) {
     connection.terminate()
     admin.close()
   }
+  await cluster.inStep()
 }
 
 function connect(cluster, priest) {
