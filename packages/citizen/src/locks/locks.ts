@@ -40,6 +40,8 @@ export class LockTaker {
   readonly #randomHex: (bytes: number) => string
   /** The leases that a new request may share, oldest first. */
   readonly #shared = new Set<SharedLease>()
+  /** For each lock with calls that still wait for a lease, a promise that resolves when none of them does any more. */
+  readonly #joining = new Map<string, Promise<unknown>>()
   /** Releases in flight, with their lock names. These promises never reject. */
   readonly #releases = new Map<Promise<unknown>, string>()
 
@@ -125,7 +127,9 @@ export class LockTaker {
     if (signal?.aborted) throw abortedError(signal, 'none')
     if (ticket !== undefined) await abortable(ticket.begun, signal)
     const waits = this.#clock.now() < giveUpAt
-    const { shared, lease, reply } = await this.#join(wish, waits, ticket !== undefined)
+    const joining = this.#join(wish, waits, ticket !== undefined, this.#joining.get(name))
+    this.#noteJoining(name, joining)
+    const { shared, lease, reply } = await joining
     if (lease === null) return reply === undefined ? 'lease lost' : null
     const place = new OwnPlace(name, lease, wish.isForWork, wish.lasting?.call)
     place.onLost = () => this.leaders.ended(place)
@@ -278,25 +282,46 @@ export class LockTaker {
       )
   }
 
+  #noteJoining(name: string, joining: Promise<unknown>): void {
+    const all = Promise.allSettled([this.#joining.get(name), joining]).then(() => {
+      if (this.#joining.get(name) === all) this.#joining.delete(name)
+    })
+    this.#joining.set(name, all)
+  }
+
   /**
    * Finds or starts a lease that neither holds nor waits for this lock. If it waits for a lease that another call is
    * starting, it still keeps to this call's own deadline.
    * @param leavesFirst whether an abort rejects only once the request has left the lock's queue
+   * @param earlier the calls for this lock that still wait for their leases, and that this one must not overtake
    */
-  async #join(wish: Wish, waits: boolean, leavesFirst: boolean): Promise<Begun & { readonly shared: SharedLease }> {
+  async #join(
+    wish: Wish,
+    waits: boolean,
+    leavesFirst: boolean,
+    earlier: Promise<unknown> | undefined,
+  ): Promise<Begun & { readonly shared: SharedLease }> {
     const { name, limits } = wish
-    const until = this.#clock.now() + this.#calls.deadlineMs(limits.deadlineMs)
+    const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
+    let until = this.#clock.now() + deadlineMs
+    const mayAcquire = earlier === undefined && wish.op !== 'steal' && this.#calls.storeLevel() >= ACQUIRE_LEVEL
     // Only the first round asks for the lock together with a new lease. A failed try leaves no lease, so many tries that
     // wait for each other's leases would otherwise pass one at a time.
-    for (let acquires = wish.op !== 'steal' && this.#calls.storeLevel() >= ACQUIRE_LEVEL; ; acquires = false) {
+    for (let isFirst = true; ; isFirst = false) {
       const found = this.#leaseFor(wish, until)
-      const isAcquiring = found === null && acquires
+      const isAtHand = found !== null && found.lease !== null
+      const isAcquiring = found === null && isFirst && mayAcquire
       const shared =
         found ?? this.#start(wish, until, isAcquiring ? this.#acquire(wish, waits) : this.#begin(wish, until))
       try {
         const { lease, reply } = await (isAcquiring ? shared.opened : abortable(shared.opened, limits.signal))
         if (lease === null) this.#leave(shared, name)
+        // Without a lease at hand, this call has just had an answer, so the earlier ones are about to get theirs.
+        else if (earlier !== undefined && !isAtHand)
+          await abortable(atMost(this.#clock, deadlineMs, earlier), limits.signal)
         if (isAcquiring || lease !== null) return { shared, lease, reply: isAcquiring ? reply : undefined }
+        // Another call's failed try must not use up the deadline of this call's own request for a lease.
+        if (isFirst) until = this.#clock.now() + deadlineMs
       } catch (error) {
         this.#leave(shared, name)
         if (leavesFirst && limits.signal?.aborted) await this.whenLeft(name, limits.deadlineMs)

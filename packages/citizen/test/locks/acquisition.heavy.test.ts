@@ -1,3 +1,4 @@
+import type { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.ts'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
@@ -41,6 +42,39 @@ test('locks that are asked for together share one lease', async () => {
   const leases = new Set()
   for (const name of names) leases.add((await holders(name))[0].lease)
   expect(leases.size).toBe(1)
+})
+
+test.each<[string, (ada: Citizen) => unknown]>([
+  ['with no lease', () => {}],
+  ['with a spare lease', (ada) => ada.lock('l', () => {})],
+  ['beside a request for another lock', (ada) => void ada.acquire('free')],
+  ['beside a failed try', (ada) => void ada.acquire('taken', { waitMs: 0 })],
+  [
+    'beside a request that is aborted',
+    (ada) => {
+      const stop = new AbortController()
+      ada.acquire('free', { signal: stop.signal }).catch(() => {})
+      queueMicrotask(() => queueMicrotask(() => stop.abort()))
+    },
+  ],
+])('calls for one lock get it in their order, %s', async (_, before) => {
+  const { ada, bob, soon } = await setUp()
+  await soon(bob.acquire('taken'))
+  const prepared = before(ada)
+  if (prepared instanceof Promise) await soon(prepared)
+  const order: number[] = []
+  await soon(Promise.all([1, 2, 3].map((n) => ada.lock('l', () => order.push(n)))))
+  expect(order).toEqual([1, 2, 3])
+})
+
+test('a failed try does not use up the deadline of a request beside it', async () => {
+  const { ada, bob, soon, delay } = await setUp({ deadlineMs: 900 })
+  await soon(bob.acquire('other'))
+  delay(250, 250)
+  const got = await soon(
+    Promise.all([ada.acquire('other', { waitMs: 0 }), ada.acquire('l'), ada.acquire('m', { waitMs: 0 })]),
+  )
+  expect(got.map((held) => held?.name)).toEqual([undefined, 'l', 'm'])
 })
 
 test('a failed try leaves no lease, and many tries do not pass one at a time', async () => {

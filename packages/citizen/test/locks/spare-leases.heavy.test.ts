@@ -10,10 +10,10 @@ async function setUp() {
   const burst = (size: number, ttlMs = DAY_MS) =>
     soon(Promise.all(Array.from({ length: size }, () => ada.lock('job', () => {}, { ttlMs }))))
   const usedBytes = () => Number(island.president.status.store?.usedBytes)
-  await burst(1)
+  await soon(ada.lease({ ttlMs: DAY_MS }))
   const leaseBytes = usedBytes()
-  /** Those that a request for a lock has begun. Each has a handle, which takes memory too. */
-  const spareLeases = (otherBytes = 0) => (usedBytes() - otherBytes) / leaseBytes
+  /** Without the program's own. The first lease of a burst has a handle, which takes less memory than a lease. */
+  const spareLeases = () => Math.floor(usedBytes() / leaseBytes) - 1
   return { ...programs, burst, usedBytes, spareLeases }
 }
 
@@ -28,14 +28,13 @@ test('a client keeps 64 spare leases, and none when it is disposed', async () =>
 })
 
 test('a spare lease ends after half its TTL, and an unused one of the program does not', async () => {
-  const { island, ada, soon, burst, usedBytes, spareLeases } = await setUp()
+  const { island, ada, soon, burst, spareLeases } = await setUp()
   const own = await soon(ada.lease({ ttlMs: 20_000 }))
-  const otherBytes = usedBytes()
   await burst(3, 20_000)
   await island.pass(9_000)
-  expect(spareLeases(otherBytes)).toBe(3)
+  expect(spareLeases()).toBe(4)
   await island.pass(3_000)
-  expect([spareLeases(otherBytes), own.signal.aborted]).toEqual([0, false])
+  expect([spareLeases(), own.signal.aborted]).toEqual([1, false])
 })
 
 test('a lease that leaves the pool keeps its lock', async () => {
