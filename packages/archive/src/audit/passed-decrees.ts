@@ -36,6 +36,8 @@ class RecordingLaw implements Law {
 
 interface Session {
   readonly owner: string | undefined
+  /** That of its offer; 0 if a decree of its own has opened it, and undefined if that is not known. */
+  readonly opensFrom: number | undefined
   acked: number
   readonly petitions: Map<number, Petition>
 }
@@ -109,7 +111,7 @@ export class PassedDecrees {
       this.known.push({ from: ruling.from, seats: ruling.seats })
     const envelope = decodeEnvelope(decree)
     if (ruling.kind === 'session' && envelope?.kind === 'session')
-      this.useSession(ruling.id ?? number, { owner: envelope.owner, acked: 0, petitions: new Map() })
+      this.useSession(ruling.id ?? number, { owner: envelope.owner, opensFrom: 0, acked: 0, petitions: new Map() })
     if (envelope?.kind === 'decree' && ruling.kind !== 'stale')
       this.checkPetition(number, envelope, ruling.kind === 'ended')
   }
@@ -122,16 +124,18 @@ export class PassedDecrees {
   }
 
   private checkPetition(number: number, envelope: DecreeEnvelope, hasEnded: boolean): void {
-    const { session: id, seq, acked, owner, body: bytes } = envelope
+    const { session: id, seq, acked, owner, opensFrom, body: bytes } = envelope
     const isCarriedOut = this.law.last === number
     const body = decreeKey(bytes)
     const petition = `petition ${seq} of session ${id}`
     const find = (text: string, evidence?: () => readonly string[]) =>
       this.findings.add('exactly once', number, `${petition} ${text}`, evidence)
     let session = this.sessions.get(id)
-    const opens = envelope.opensFrom !== undefined && !hasEnded
+    const opens = opensFrom !== undefined && !hasEnded
+    // A client can name any id, so another offer may take that of an ended session.
+    if (opens && opensFrom !== (session?.opensFrom ?? opensFrom)) session = undefined
     if (session === undefined && (opens || (this.mayKnowSessions && isCarriedOut))) {
-      session = { owner, acked: 0, petitions: new Map() }
+      session = { owner, opensFrom, acked: 0, petitions: new Map() }
       this.useSession(id, session)
     }
     // A session used by anyone but its owner is treated as ended.

@@ -1,4 +1,12 @@
-import { decodeEnvelope, encodeEnvelope, LawExecutor, putBody, SESSION_ID_MIN } from '@paxon/law'
+import {
+  decodeEnvelope,
+  encodeEnvelope,
+  LawExecutor,
+  OFFERED_SESSIONS_LEVEL,
+  putBody,
+  SESSION_ID_MIN,
+  SESSIONS_MAX,
+} from '@paxon/law'
 import {
   ballot,
   FOUNDING,
@@ -85,6 +93,19 @@ test('exactly once: of 20,000 sessions the longest unused has ended, and a petit
   expect(findings.listed.map(({ text }) => text)).toEqual([
     'petition 1 of session 1 was carried out as decree 20004, though its session had ended',
   ])
+})
+
+test('exactly once: another offer with the id of an evicted session opens another session', () => {
+  const findings = new Findings()
+  const decrees = new PassedDecrees({ ...FOUNDING, format: OFFERED_SESSIONS_LEVEL }, findings)
+  const write = (opensFrom: number) =>
+    encodeEnvelope({ kind: 'decree', session: 77_777, seq: 1, acked: 0, time: 5, body: putBody('x', 'a'), opensFrom })
+  const all = [write(1), ...Array(SESSIONS_MAX).fill(SESSION), write(1), write(2), write(2)]
+  for (const decree of all) decrees.add(decrees.last + 1, decree)
+  expect(findings.count).toBe(0)
+  forgetPetitions()
+  decrees.add(decrees.last + 1, write(2))
+  expect(findings.listed).toMatchObject([{ text: expect.stringContaining('was carried out twice') }])
 })
 
 describe('exactly once, in a session with an id of its own', () => {
