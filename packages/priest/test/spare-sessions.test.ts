@@ -11,7 +11,12 @@ test.each([
   const clock = new ManualClock()
   const accounts = { lastVersion: 1, removedAt: 0, withVersion: () => ACCOUNT } as unknown as Accounts
   let locks = 0
-  const limits = new AccountLimits({ clock, accounts: () => accounts, freedBy: () => `lock ${locks++}` })
+  const limits = new AccountLimits({
+    clock,
+    accounts: () => accounts,
+    hasSession: () => false,
+    freedBy: () => `lock ${locks++}`,
+  })
   const passes = (opensFrom?: number) => {
     const message = { type: 'petition', body: voidingBody([1]), opensFrom }
     return limits.charge({ stamp: 1, message, done: false }, isVoiding) === null

@@ -356,6 +356,11 @@ export class LawExecutor {
     return this.featureLevel >= FORGETTING_LEVEL && this.sessions.hasAnswersUpTo(upTo)
   }
 
+  /** @internal Whether a session has this id, so that no petition can open one with it. */
+  hasSession(id: number): boolean {
+    return this.sessions.has(id)
+  }
+
   /** How many sessions are open. */
   get sessionCount(): number {
     return this.sessions.count

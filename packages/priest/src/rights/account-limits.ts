@@ -5,7 +5,12 @@ import { ParliamentError } from '@paxon/wire'
 /** A request that would become a decree. */
 export interface LimitedRequest {
   readonly stamp: number | undefined
-  readonly message: { readonly type: string; readonly body?: Uint8Array; readonly opensFrom?: number }
+  readonly message: {
+    readonly type: string
+    readonly body?: Uint8Array
+    readonly session?: number
+    readonly opensFrom?: number
+  }
   /** Whether the reply has been sent. */
   readonly done: boolean
 }
@@ -13,6 +18,7 @@ export interface LimitedRequest {
 export interface AccountLimitsOptions {
   readonly clock: Clock
   readonly accounts: () => Accounts
+  readonly hasSession: (id: number) => boolean
   /** Returns an id for the lock or lease of `owner` that a request body releases; null if it releases nothing. */
   readonly freedBy: (body: Uint8Array, owner: Account) => string | null
 }
@@ -141,9 +147,9 @@ export class AccountLimits {
 
   /** Whether a request may pass although its account is over a limit. */
   private isSpared(request: LimitedRequest, isVoiding: boolean, account: Account, use: Use, now: number): boolean {
-    const { type, body, opensFrom } = request.message
+    const { type, body, session = 0, opensFrom } = request.message
     // A voiding or a release can open a session too, and each new session may evict that of another account.
-    const mayOpen = type === 'session' || opensFrom !== undefined
+    const mayOpen = type === 'session' || (opensFrom !== undefined && !this.options.hasSession(session))
     if (mayOpen && now - use.spareSessionAt < SPARE_SESSION_MS) return false
     const isSpared =
       type === 'session' || (isVoiding ? use.sparesVoiding(body, now) : this.sparesRelease(request, account, use))

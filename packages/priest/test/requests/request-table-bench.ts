@@ -243,6 +243,10 @@ class GoodLaw {
     return this.executor.level
   }
 
+  hasSession(id: number): boolean {
+    return this.executor.hasSession(id)
+  }
+
   get accounts() {
     return this.executor.accounts
   }
