@@ -22,8 +22,8 @@ export const ANSWERS = [
   },
   {
     name: 'retry-in-new-session',
-    edit: [CALLS, 'call.attempts > 1 || call.hasChangedSession', 'call.hasChangedSession'],
-    test: [RETRY_TEST, 'sent in it more than once fail with SESSION_ENDED'],
+    edit: [CALLS, 'call.isDoubtful || call.hasChangedSession', 'call.hasChangedSession'],
+    test: [RETRY_TEST, 'may have passed in it fail with SESSION_ENDED'],
   },
   {
     name: 'session-reopened',

@@ -1,7 +1,9 @@
 import type { Citizen } from '@paxon/citizen'
 import { LawExecutor, LIVE_LEVEL } from '@paxon/law'
+import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.ts'
-import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.ts'
+import { Sessions } from '../../../../testing/internals.ts'
 import { Island } from '../../../../testing/priest/island.ts'
 
 let citizens: Citizen[] = []
@@ -81,15 +83,68 @@ test('a first write without an answer is not repeated in another parliament', as
   expect((await settled(island, other.get('k'))).value).toBeNull()
 })
 
-test('a first write whose offer was withdrawn moves to a session with a decree of its own', async () => {
+/** Makes the priests offer sessions that no petition can open. */
+const withdrawOffers = () => jest.spyOn(Sessions.prototype, 'useOffered').mockReturnValue(undefined)
+
+test('first writes whose offer was withdrawn move to a session with a decree of its own, in their order', async () => {
+  withdrawOffers()
+  const island = await founded()
+  const citizen = await connected(island, island.follower.name)
+  const puts = ['1', '2', '3'].map((value) => citizen.put('k', value))
+  const updates = [1, 2, 3].map(() => citizen.update('chain', (value) => `${value ?? ''}x`))
+  await settled(island, Promise.all([...puts, ...updates]))
+  expect(await settled(island, Promise.all([citizen.get('k'), citizen.get('chain')]))).toMatchObject([
+    { value: '3' },
+    { value: 'xxx' },
+  ])
+  expect(outcomes.filter((kind) => kind === 'session')).toHaveLength(1)
+})
+
+test("first writes that have waited for their account's rate limit outlive their offer", async () => {
   const island = await RightsIsland.with({})
-  const [late, admin] = [island.as('shared'), island.as('shared')]
+  const { secret } = await settled(island, island.as('shared').accounts.add('team', { write: [''], rate: 1 }))
+  const [busy, late] = [1, 2].map(() => island.as('team', island.follower, { secret }))
   await settled(island, late.status())
+  for (const value of ['1', '2']) await settled(island, busy.put('other', value))
+  withdrawOffers()
+  await settled(island, Promise.all(['1', '2'].map((value) => late.put('k', value))))
+  expect((await settled(island, late.get('k'))).value).toBe('2')
+  island.closeCitizens()
+})
+
+test('a first write that is sent again survives the removal of another account', async () => {
+  const island = await RightsIsland.with({})
+  const { president, follower } = island
+  const network = new MemoryNetwork(island.hub, 'late')
+  const [late, admin] = [island.as('shared', follower, { network }), island.as('shared', president)]
+  await settled(island, late.status())
+  island.hub.cut('late', follower.name)
+  const counted = late.increment('k')
   const { secret } = await settled(island, admin.accounts.add('team', { write: [''] }))
-  await settled(island, island.as('team', island.follower, { secret }).put('own', 'v'))
+  await settled(island, island.as('team', president, { secret }).put('own', 'v'))
   await settled(island, admin.accounts.remove('team'))
-  await settled(island, late.put('k', 'v'))
-  expect(outcomes.slice(-3)).toEqual(['ended', 'session', 'answered'])
+  follower.kill()
+  island.hub.mend('late', follower.name)
+  void follower.start({ secret: SECRET })
+  await settled(island, counted)
+  expect((await settled(island, late.get('k'))).value).toBe('1')
+  island.closeCitizens()
+})
+
+test('beyond its rate limit, an account may void first writes that have opened their sessions', async () => {
+  const island = await RightsIsland.with({})
+  const terms = { write: [''], bandwidth: 1_000 }
+  const { secret } = await settled(island, island.as('shared').accounts.add('team', terms))
+  const [busy, ...others] = Array.from({ length: 5 }, () => island.as('team', island.follower, { secret }))
+  await settled(island, Promise.all([busy, ...others].map((citizen) => citizen.status())))
+  island.delayMs = (_, to) => (to === 'citizen' ? 50 : 0)
+  const stop = new AbortController()
+  const puts = others.map((citizen) => citizen.put('k', 'v', { signal: stop.signal }).catch(({ outcome }) => outcome))
+  const large = busy.put('large', 'v'.repeat(20_000))
+  await island.until(() => outcomes.filter((kind) => kind === 'answered').length === 5)
+  stop.abort()
+  expect(await Promise.all(puts)).toEqual(others.map(() => 'unknown'))
+  await settled(island, Promise.all([large, ...others.map((citizen) => citizen.get('k', { deadlineMs: 1_000 }))]))
   island.closeCitizens()
 })
 

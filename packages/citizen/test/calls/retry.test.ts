@@ -359,7 +359,7 @@ describe('sessions', () => {
     ])
   })
 
-  test('petitions that were sent in it more than once fail with SESSION_ENDED, and the next call opens another session', async () => {
+  test('petitions that may have passed in it fail with SESSION_ENDED, and the next call opens another session', async () => {
     const { world, parliament, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '1'))
     alpha.script = (request, priest, connection) => {

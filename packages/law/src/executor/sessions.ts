@@ -13,8 +13,8 @@ export type { Answered }
  *
  * A session is opened by a decree of its own, or by any of its petitions if a priest has *offered* it. An offer is a
  * random id and `opensFrom`, the number of the next decree that the priest would apply. A late petition must not open
- * an ended session again, which would have lost its answers. So the end of an offered session withdraws all offers up
- * to its own.
+ * an ended session again, which would have lost its answers. So the eviction of an offered session withdraws all
+ * offers up to its own. Those are no newer than the last use of the least recently used session.
  */
 
 /** The maximum number of open sessions. Opening another evicts the least recently used one. */
@@ -45,7 +45,7 @@ export class Session {
   /** A random id, or the number of the decree that opened the session (see `SESSION_ID_MIN`). */
   readonly id: number
   /** The account or rights-file entry that opened the session; null for the parliament's main secret. */
-  readonly owner: string | null
+  owner: string | null
   /** The `opensFrom` of its offer; 0 if a decree of its own has opened it. */
   readonly opensFrom: number
   /** The answers kept for retries. Only {@link Sessions} may change them, since it tracks their total size. */
@@ -160,9 +160,17 @@ export class Sessions {
     return this.open(id, owner, opensFrom)
   }
 
-  /** Ends the sessions of a removed account, with their kept answers. */
+  /**
+   * Ends the sessions of a removed account, with their kept answers. An offered one keeps its place until it is evicted,
+   * without an owner and with every seq used up. Dropping it now would withdraw the fresh offers of other clients.
+   */
   endAllOf(owner: string): void {
-    for (const session of this.byId.values()) if (session.owner === owner) this.end(session)
+    for (const session of this.byId.values()) {
+      if (session.owner !== owner) continue
+      session.owner = null
+      this.acknowledge(session, Number.MAX_SAFE_INTEGER)
+      if (session.opensFrom === 0) this.end(session)
+    }
   }
 
   acknowledge(session: Session, upTo: number): void {

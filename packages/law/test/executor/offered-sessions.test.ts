@@ -1,4 +1,5 @@
 import {
+  type AccountEnvelope,
   type DecreeEnvelope,
   decodeEnvelope,
   encodeEnvelope,
@@ -63,6 +64,26 @@ test('the end of sessions that were not offered withdraws no offer', () => {
   evictAll()
   evictAll()
   expect(pass().kind).toBe('answered')
+})
+
+test('the removal of an account ends its sessions for good, and withdraws no offer of others', () => {
+  const { executor, pass, evictAll } = setUp()
+  const terms = { read: [], write: [''], rate: null, bandwidth: null, salts: ['a'.repeat(64)] }
+  const set = (terms: AccountEnvelope['terms']) =>
+    executor.apply(
+      executor.number + 1,
+      encodeEnvelope({ kind: 'account', after: executor.number, name: 'team', terms }),
+    )
+  set(terms)
+  // Without a stamp, as from an entry of the rights file with the account's name.
+  const ofTeam = { owner: 'team', opensFrom: 2 }
+  pass(ofTeam)
+  set(null)
+  expect(executor.canForget(executor.number)).toBe(false)
+  executor.restore(executor.snapshot())
+  expect([pass(ofTeam).kind, pass({ session: 88_888 }).kind]).toEqual(['ended', 'answered'])
+  evictAll()
+  expect(pass(ofTeam).kind).toBe('ended')
 })
 
 test('a restored parliament takes no offer of the former one', async () => {
