@@ -22,7 +22,6 @@ const OFFERED = [
   'serve',
   'found',
   'Priest',
-  'God',
   'TestParliament',
   'restore',
   'refound',
@@ -31,9 +30,9 @@ const OFFERED = [
 ]
 /** Types that a program only hands on, or that another page explains. The page does not follow them. */
 const OPAQUE = new Set([
-  ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost', 'Pages'],
-  ...['ErrorCode', 'PriestStatus', 'GodHello', 'Founding', 'FoundingStatus', 'RollState', 'Name', 'Address'],
-  ...['Optional', 'IslandWriterOptions', 'Access', 'Bounds'],
+  ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost'],
+  ...['ErrorCode', 'PriestStatus', 'Founding', 'Verdict', 'Name', 'Address'],
+  ...['Optional', 'IslandWriterOptions', 'Access', 'Bounds', 'Timing'],
 ])
 
 /** A parsed file of declarations. */
@@ -260,7 +259,7 @@ const tidy = (code: string) =>
     .replace(/;$/, '')
 
 const variableOf = (name: string) => name.replace(/^./, (letter) => letter.toLowerCase())
-const anchor = (title: string) =>
+export const anchor = (title: string) =>
   title
     .toLowerCase()
     .replace(/[^\w ]/g, '')

@@ -3,7 +3,7 @@ import { COMMON_FLAGS } from '../packages/parliament/src/command-line.ts'
 import { COMMANDS } from '../packages/parliament/src/command-list.ts'
 import type { Command } from '../packages/parliament/src/define-command.ts'
 import type { Setting } from '../packages/parliament/src/input/settings.ts'
-import { libraryPage } from './library-page.ts'
+import { anchor, libraryPage } from './library-page.ts'
 
 // Writes the blocks of help in docs/reference/COMMANDS.md, and LIBRARY.md from the built declarations, so build first.
 // With --check it writes nothing, and fails if a page is not current.
@@ -16,8 +16,11 @@ interface Row {
 
 const FOLDER = new URL('../docs/reference/', import.meta.url)
 const RUN = 'npm run reference'
+const COLUMNS = ['flag', 'variable', 'default', 'meaning']
 /** A flag that at least so many commands declare alike is described only once. */
 const SHARED_FROM = 3
+/** A command that has at least so many flags of one in an earlier section refers to that one. */
+const ALIKE_FROM = 3
 /** A block names its commands, and each command must be in exactly one. */
 const HELP = /(<!-- help( with examples)?: (.*) -->\n)[\s\S]*?(<!-- end of help -->)/g
 
@@ -44,9 +47,16 @@ function withHelp(page: string, commands: readonly Command[]) {
     left.delete(name)
     return command
   }
-  const filled = page.replace(HELP, (_, begin, hasExamples, names, end) => {
-    const blocks =
-      names === 'common flags' ? commonFlags(shared) : helpOf(names.split(', ').map(take), shared, hasExamples)
+  const earlier = new Map<Command, string>()
+  const filled = page.replace(HELP, (_, begin, hasExamples, names, end, at) => {
+    const own: Command[] = names === 'common flags' ? [] : names.split(', ').map(take)
+    const blocks = own.length === 0 ? commonFlags(shared) : helpOf(own, shared, earlier, hasExamples)
+    const heading =
+      page
+        .slice(0, at)
+        .match(/(?<=^## ).*/gm)
+        ?.at(-1) ?? ''
+    for (const command of own) earlier.set(command, anchor(heading))
     return `${begin}\n${blocks.filter((block) => block !== '').join('\n\n')}\n\n${end}`
   })
   if (left.size > 0) throw new Error(`COMMANDS.md has no block of help for: ${[...left.keys()].join(', ')}.`)
@@ -82,15 +92,35 @@ async function allCommands(): Promise<Command[]> {
   return (await Promise.all(groups)).flat()
 }
 
-/** Describes the commands of one section. A flag names its commands, unless all of them take it. */
-function helpOf(commands: readonly Command[], shared: readonly Row[], hasExamples: boolean) {
+/**
+ * Describes the commands of one section. A flag names its commands, unless all of them take it.
+ * @param earlier the anchors of the commands that the page has described so far
+ */
+function helpOf(
+  commands: readonly Command[],
+  shared: readonly Row[],
+  earlier: ReadonlyMap<Command, string>,
+  hasExamples: boolean,
+) {
   const isShared = (row: Row) => shared.some(({ line }) => line === row.line)
   const rows = [...new Map(commands.flatMap(flagRows).map((row) => [row.line, row])).values()]
   const takersOf = (row: Row) => {
-    const takers = commands.filter((command) => flagRows(command).some(({ line }) => line === row.line))
+    const takers = commands.filter((command) => takes(command, row))
     return takers.length === commands.length ? '' : takers.map(nameOf).join(', ')
   }
-  const own = rows.filter((row) => !isShared(row))
+  const alike = commands.flatMap((command) =>
+    [...earlier].flatMap(([other, at]) => {
+      const same = flagRows(command).filter((row) => !isShared(row) && takes(other, row))
+      const flags = same.map(({ name }) => `\`--${name}\``).join(', ')
+      const text = `\`${nameOf(command)}\` also takes these flags of [\`${nameOf(other)}\`](#${at}): ${flags}.`
+      return same.length < ALIKE_FROM ? [] : [{ command, other, text }]
+    }),
+  )
+  const isReferred = (command: Command, row: Row) =>
+    alike.some((each) => each.command === command && takes(each.other, row))
+  const own = rows.filter(
+    (row) => !isShared(row) && commands.some((each) => takes(each, row) && !isReferred(each, row)),
+  )
   const labelled = own.map((row) => ({
     ...row,
     line: takersOf(row) === '' ? row.line : row.line.replace(/ \|$/, ` (${takersOf(row)}) |`),
@@ -105,6 +135,7 @@ function helpOf(commands: readonly Command[], shared: readonly Row[], hasExample
     // An argument that several commands of the section have is described only at the first.
     [...new Set(commands.flatMap(usageOf))].join('\n'),
     own.length === 0 ? '' : table(labelled),
+    ...alike.map(({ text }) => text),
     common.length === 0 ? '' : `[Common flags](#common-flags): ${groups.join('; ')}.`.replace(': for', ' for'),
     hasExamples ? ['```sh', ...examples, '```'].join('\n') : '',
   ]
@@ -118,6 +149,10 @@ function usageOf({ usage, program, describe, args = {} }: Command) {
 function flagRows({ settings, aliases = {} }: Command) {
   const letterOf = (name: string) => Object.keys(aliases).find((letter) => aliases[letter] === name)
   return Object.entries(settings).map(([name, setting]) => flagRow(name, setting, letterOf(name)))
+}
+
+function takes(command: Command, row: Row) {
+  return flagRows(command).some(({ line }) => line === row.line)
 }
 
 function flagRow(
@@ -138,8 +173,12 @@ function sharedRows(rows: readonly Row[]) {
   return frequent.filter((row, at) => frequent.findIndex(({ name }) => name === row.name) === at)
 }
 
+/** A table of flags, without the columns that are empty in every row. */
 function table(rows: readonly Row[]) {
-  return ['| flag | variable | default | meaning |', '|---|---|---|---|', ...rows.map(({ line }) => line)].join('\n')
+  const cells = rows.map(({ line }) => line.slice(2, -2).split(' | '))
+  const used = (all: readonly string[]) => all.filter((_, at) => cells.some((each) => each[at] !== ''))
+  const [head = '', ...body] = [COLUMNS, ...cells].map((each) => `| ${used(each).join(' | ')} |`)
+  return [head, `|${'---|'.repeat(used(COLUMNS).length)}`, ...body].join('\n')
 }
 
 /** Keeps Markdown from reading a text of the help as HTML or emphasis, or an example address as a link. */

@@ -678,8 +678,8 @@ export class Citizen implements Record<StepName, unknown> {
    * can have a limit, and a key counts towards each that it matches. The prefix's locks may take as much again, and so
    * may the leases of each account that writes there.
    * @param bytes counted as in docs/reference/LIMITS.md; null removes the limit
-   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `FORBIDDEN` without the main secret; others as
-   * {@link put}
+   * @throws ParliamentError `REFUSED_BY_LAW` if too many prefixes have a limit, `FORBIDDEN` without the main secret or
+   * the right `operate`; others as {@link put}
    * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
