@@ -25,7 +25,7 @@ afterAll(() => terminal.clear())
 
 test('the page shows audit, messagebook and ledger', () => {
   const commands = BLOCKS.map(({ words }) => words.split(' ')[0])
-  expect(commands).toEqual(['audit', 'audit', 'messagebook', 'messagebook', 'messagebook', 'ledger'])
+  expect(commands).toEqual(['audit', 'audit', 'messagebook', 'messagebook', 'ledger'])
 })
 
 test.each(BLOCKS)('the page shows what parliament $words prints', async ({ words, lines }) => {
