@@ -115,24 +115,31 @@ export class Touch {
 
   /**
    * Converts a push into a confirmation on our clock. The priest's read began `ms` after our request `after` had
-   * arrived, and that request was not sent before `#latest`. So no delay can make a push look newer than it is. The
+   * arrived, and `#latest` says when we made that request. So no delay can make a push look newer than it is. The
    * allowance for drift grows with the age of that request, until a check is due, which is a newer one.
    * @returns null if the push is of no use. `checked` is when a check would have been sent that the push replaces.
    */
   pushed({ decree, after, ms, paceMs }: Push): (Confirmation & { readonly checked: Moment }) | null {
     const latest = this.#latest
-    if (latest === null || latest.id > after) return null
+    if (latest?.id !== after) return null
     const ageMs = msSince(latest.asOf, this.#clock) - SLOWEST_RATE * ms
     // A read cannot have begun in the future, so one of the clocks is wrong.
     if (ageMs < 0) return null
     this.paced(this.#tookMs, paceMs ?? null)
-    // Most of a push's age is the allowance for drift, which is no sign of trouble. So some age is overlooked, as far
-    // as the next check still begins by `#everyMsMax`.
-    const lateMs = Math.max(0, ageMs - Math.min(this.#times.graceMs, this.#everyMsMax - this.#everyMs))
+    const lateMs = Math.max(0, ageMs - this.#overlookedMs)
     if (lateMs >= this.#everyMs) return null
     const checked = momentBefore(lateMs, this.#clock)
     this.answered(null, checked.now)
     return { id: latest.id, decree, asOf: momentBefore(ageMs, this.#clock), checked }
+  }
+
+  /**
+   * How much of a push's age does not bring the next check forward. On a fast link, most of that age is the allowance
+   * for drift, which is no sign of trouble. On a slow link, a change of priest needs all the time that is left.
+   */
+  get #overlookedMs(): number {
+    const { graceMs } = this.#times
+    return this.#tookMs < graceMs / 2 ? Math.min(graceMs, this.#everyMsMax - this.#everyMs) : 0
   }
 
   /** The longest time between checks, which leaves two attempts before an outage is reported. */

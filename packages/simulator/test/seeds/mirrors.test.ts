@@ -15,7 +15,9 @@ test('the run finds a client that takes a push for half a second newer than it i
   const { pushed } = Touch.prototype
   jest.spyOn(Touch.prototype, 'pushed').mockImplementation(function (this: Touch, push) {
     const confirmation = pushed.call(this, push)
-    return confirmation && { ...confirmation, asOf: confirmation.checked }
+    if (confirmation === null) return null
+    const { now, wall } = confirmation.asOf
+    return { ...confirmation, asOf: { now: now + 500, wall: wall + 500 } }
   })
   let why: string | null = null
   for (const seed of SEEDS) why ??= (await simulateMirrors({ seed })).why
