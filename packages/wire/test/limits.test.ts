@@ -121,6 +121,12 @@ test('a hello with a name or number out of range is refused', () => {
   }
 })
 
+test('each write of a frame keeps its own opensFrom', () => {
+  const petition = { type: 'petition', session: 9, acked: 0, left: 1, body: new Uint8Array(1) } as const
+  const writes = [{}, { opensFrom: 3 }, {}].map((more, i) => ({ ...petition, id: i + 1, seq: i + 1, ...more }))
+  expect(decodeRequests(joined(encodeRequests(writes)))).toEqual(writes)
+})
+
 test('EARLIER_MAX: each write of a batch keeps its own earlier writes, and one more is refused', () => {
   const petition = { type: 'petition', session: 1, acked: 0, left: 5, body: new Uint8Array(0) } as const
   const batch = (count: number) =>

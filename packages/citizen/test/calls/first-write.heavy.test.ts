@@ -148,6 +148,52 @@ test('beyond its rate limit, an account may void first writes that have opened t
   island.closeCitizens()
 })
 
+test('a first write that is given up does not pass after a read has missed it', async () => {
+  const island = await founded()
+  const { president, follower } = island
+  const citizen = await connected(island, follower.name, president.name)
+  island.delayMs = (from, to) => (from === follower.name && to === president.name ? 500 : 0)
+  const stop = new AbortController()
+  const put = citizen.put('k', 'late', { signal: stop.signal })
+  await island.pass(10)
+  stop.abort()
+  expect(await failure(island, put)).toMatchObject({ outcome: 'unknown' })
+  island.hub.cut('citizen', follower.name)
+  follower.kill()
+  expect((await settled(island, citizen.get('k'))).value).toBeNull()
+  await island.pass(1_000)
+  expect((await settled(island, citizen.get('k'))).value).toBeNull()
+  expect(outcomes).toContain('acknowledged')
+  expect(outcomes).not.toContain('ended')
+})
+
+test('a priest without a president binds no client to its parliament', async () => {
+  const island = await founded()
+  const { follower } = island
+  const others = island.names.filter((name) => name !== follower.name).map((name) => island.host(name))
+  for (const host of others) host.kill()
+  await island.until(() => follower.status.president === null)
+  const citizen = await connected(island, follower.name)
+  const put = citizen.put('k', 'v')
+  await island.pass(10)
+  for (const host of others) void host.start()
+  await settled(island, put)
+  expect(outcomes.slice(-2)).toEqual(['session', 'answered'])
+})
+
+test("a client that has followed to another parliament sends no write before that one's first answer", async () => {
+  const { island, alpha, beta } = await Island.ofTwoParliaments()
+  const citizen = citizenOf(island, [alpha.name, beta.name], { followRestore: true })
+  citizens.push(citizen)
+  island.hub.cut('citizen', beta.name)
+  await settled(island, citizen.get('k'))
+  alpha.kill()
+  island.hub.mend('citizen', beta.name)
+  await island.pass(10)
+  await settled(island, citizen.put('k', 'v'))
+  expect(outcomes.slice(-2)).toEqual(['session', 'answered'])
+})
+
 test('an old offer is not taken', async () => {
   const island = await founded()
   const citizen = await connected(island, island.follower.name)
