@@ -153,7 +153,9 @@ function membersOf(module: Module, nodes: readonly (ClassMember | TsTypeElement)
     const code = tidy(module.text(span.start, span.end)).replaceAll('\n    ', '\n')
     const [name = ''] = /(?<=^(?:static )?)(?!static )(?:\[[^\]]*\]|'[^']*'|#?\w+)/.exec(code) ?? []
     if (('accessibility' in node && node.accessibility) || name.startsWith('#') || doc.includes('@internal')) continue
-    members.getOrInsert(name, { name, isStatic: 'isStatic' in node && node.isStatic, doc, code: [] }).code.push(code)
+    const member = members.getOrInsert(name, { name, isStatic: 'isStatic' in node && node.isStatic, doc, code: [] })
+    // An overload for arguments of the type `any` concerns only the compiler.
+    if (!code.includes('UntypedName')) member.code.push(code)
   }
   return [...members.values()]
 }
