@@ -1,5 +1,7 @@
+import { EMPTY_QUESTION } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.ts'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.ts'
 import { Watches } from '../../../../testing/internals.ts'
 import { Island } from '../../../../testing/priest/island.ts'
 import { PendingCalls } from '../../src/calls/sending-and-retries.ts'
@@ -83,4 +85,50 @@ test('a watch that is out of credit keeps its place, and holds back no push', as
     if (value?.kind === 'change') decrees.push(value.decree)
   }
   expect(decrees).toEqual(versions)
+})
+
+/** Opens a connection with a mirror, and waits for the answer to its first check. */
+async function rawWatcher(island: Island, more: { current?: true }) {
+  const raw = island.greeting(island.follower.name)
+  raw.say({ type: 'watch', id: 100, topic: { key: 'a' }, after: null, seen: 0, ...more })
+  raw.say({ type: 'inquiry', id: 101, level: 'linearizable', seen: 0, left: 1_000, body: EMPTY_QUESTION })
+  await raw.reply(101)
+  return () => raw.replies.filter(({ type }) => type === 'current')
+}
+
+test('only a client that has announced that it understands pushes gets any', async () => {
+  const island = await Island.founded(...ALL)
+  const all = [await rawWatcher(island, {}), await rawWatcher(island, { current: true })]
+  await island.pass(3_000)
+  expect(all.map((pushes) => pushes().length > 0)).toEqual([false, true])
+})
+
+test("a read that began before the client's latest request is not pushed to it", async () => {
+  const { island } = await setUp()
+  const told = jest.spyOn(Watches.prototype, 'tellCurrent')
+  await island.until(() => told.mock.calls.length > 0)
+  const beganAt = island.clock.now()
+  await island.pass(10)
+  const pushes = await rawWatcher(island, { current: true })
+  const [watches] = told.mock.contexts as Watches[]
+  watches?.tellCurrent(beganAt)
+  await island.pass(10)
+  expect(pushes()).toEqual([])
+  watches?.tellCurrent(island.clock.now())
+  await island.pass(10)
+  expect(pushes()).toHaveLength(1)
+})
+
+test('the mirror of a removed account is confirmed no more', async () => {
+  const island = await RightsIsland.with({})
+  const { accounts } = island.as('shared', island.president)
+  const { secret } = await settled(island, accounts.add('shop', { write: ['shop/'] }))
+  const mirror = island.as('', island.follower, { secret }).mirror({ prefix: 'shop/' })
+  mirror.done.catch(() => {})
+  await settled(island, mirror.ready)
+  await island.pass(5_000)
+  await settled(island, accounts.remove('shop'))
+  await island.pass(5_000)
+  expect(mirror.inTouch).toBe(false)
+  island.closeCitizens()
 })

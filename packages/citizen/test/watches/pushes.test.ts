@@ -98,3 +98,14 @@ test('on a slow link, the check after a push leaves as much time for a change of
   // Half of the 5 s, less the 300 ms that the last check took.
   expect(world.now() - 150 - (askedAt + 900)).toBe(2_200)
 })
+
+test('a push does not confirm a mirror that its new priest has not begun to serve', async () => {
+  const { world, priest, citizen, push, lostAt } = await setUp()
+  priest.script = (request) => priest.answer(request)
+  priest.cut()
+  await world.pass(1_000)
+  await world.until(citizen.get('b'))
+  await world.pass(1_000)
+  await push({ after: priest.asked('inquiry').at(-1)?.id ?? 0, ms: 1_000 })
+  expect(await lostAt()).toBe(5_000)
+})

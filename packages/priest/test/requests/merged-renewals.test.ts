@@ -97,3 +97,13 @@ test('an error reaches each citizen, and a new president gets all renewals', () 
   bench.requestTable.forwardedReply(GAMMA, error)
   expect(citizens.flatMap(({ told }) => told)).toEqual(Array(2).fill('7 OVERLOADED none'))
 })
+
+test('a merged renewal waits as long as its most patient citizen, for the latest decree that any has seen', () => {
+  const { bench, renew, forward } = setUp()
+  bench.core.knownTo = 5
+  renew([2], { left: 100 })
+  renew([3], { seen: 5, left: 2_000 })
+  renew([4], { seen: 3 })
+  expect(forward()).toEqual([[2, 3, 4]])
+  expect(bench.carried.at(-1)?.requests).toMatchObject([{ seen: 5, left: 1_900 }])
+})
