@@ -1,50 +1,60 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { LATEST_LEVEL } from '@paxon/law'
 import { RELEASE } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { LAST, THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { Bank } from './bank.ts'
 import { CitizenProcess } from './released.ts'
+import { Shop } from './shop.ts'
 import { agree, startStored } from './upgrading.ts'
 
 const SETTINGS = { 'config/fee': '1', 'config/zone': 'eu' }
 
 const { release: earlier, level } = LAST
 
-// Clients of both releases write throughout.
-describe(`a parliament of ${earlier} that is upgraded under --hold-level, used, and taken back:`, () => {
+// Clients of both releases write, consume, mirror and compete for a lock throughout, beside callers over HTTP.
+describe(`a parliament of ${earlier} that is upgraded under --hold-level, used, taken back, and upgraded for good:`, () => {
   const cluster = new Cluster({ release: earlier })
+  const [shop, bank] = [new Shop(cluster), new Bank(cluster)]
   const stop = new AbortController()
   const faults: unknown[] = []
   let writers: CitizenProcess[] = []
   let lock: { token: number } | null
 
-  const work = () => Promise.all(writers.map((each) => each.more(4)))
+  const work = () => Promise.all([...writers.map((each) => each.more(4)), shop.more(), bank.more()])
   const settings = async () => {
     const { entries } = await cluster.citizen().page({ prefix: 'config/' })
     return Object.fromEntries(entries.map(({ key, value }) => [key, value]))
   }
 
-  async function changeTo(release: string): Promise<void> {
+  function testChangeTo(release: string, endLevel = level): void {
     const isNew = release === THIS_BUILD
-    const hold = isNew ? ['--hold-level', `${level}`] : []
-    for (const name of cluster.names) {
+    const hold = isNew && endLevel === level ? ['--hold-level', `${level}`] : []
+    test.each(['alpha', 'beta', 'gamma'])('%s changes its release under load', async (name) => {
       await cluster.stopPriest(name)
       cluster.startPriest(name, { release, flags: isNew && name === 'gamma' ? [...hold, '--last-resort'] : hold })
       await cluster.catchesUp(name)
+      // The two other priests now have different releases.
+      if (name === 'beta') await bank.freeze(name)
       await work()
-    }
-    cluster.release = release
-    const statuses = await cluster.all('answer', () => true)
-    for (const status of statuses) expect(status).toMatchObject({ level, release: isNew ? RELEASE : earlier })
+    })
+
+    test(`all have that release and the level ${endLevel}`, async () => {
+      cluster.release = release
+      const statuses = await cluster.all('have the level', (status) => status.level === endLevel)
+      for (const status of statuses) expect(status).toMatchObject({ release: isNew ? RELEASE : earlier })
+    })
   }
 
-  afterAll(() => {
+  afterAll(async () => {
     stop.abort()
-    return cluster.remove()
+    await Promise.all([shop.close(), bank.close()])
+    await cluster.remove()
   })
 
-  test('it is upgraded under load', async () => {
+  test('it serves clients of both releases', async () => {
     await startStored(cluster, '--history', '16MiB')
     const service = cluster.citizen(undefined, { name: 'billing' })
     await service.putAll(Object.entries(SETTINGS))
@@ -58,9 +68,11 @@ describe(`a parliament of ${earlier} that is upgraded under --hold-level, used, 
     consuming.catch((error) => faults.push(error))
     await consuming.ready
     writers = [earlier, THIS_BUILD].map((release, at) => new CitizenProcess(cluster, release, `writer ${at}`))
+    for (const users of [shop, bank]) await users.open([earlier, THIS_BUILD])
     await work()
-    await changeTo(THIS_BUILD)
   })
+
+  describe('in the upgrade,', () => testChangeTo(THIS_BUILD))
 
   test('what is new works on its data, after this build has saved snapshots and cut the ledgers', async () => {
     for (const each of writers) each.order('hold')
@@ -80,8 +92,17 @@ describe(`a parliament of ${earlier} that is upgraded under --hold-level, used, 
     expect(await cluster.status('gamma')).toMatchObject({ lastResort: true })
   })
 
-  test('it takes over again, and nothing is lost', async () => {
-    await changeTo(earlier)
+  describe('on the way back,', () => testChangeTo(earlier))
+
+  describe('without the flag,', () => testChangeTo(THIS_BUILD, LATEST_LEVEL))
+
+  test('the clients outlast a frozen president at that level', async () => {
+    await bank.freeze(await cluster.president())
+    await work()
+  })
+
+  test('nothing is lost, and nothing has counted twice', async () => {
+    for (const users of [shop, bank]) await users.expectWhole()
     // Each writer reads all of its writes again before it ends.
     const counted = (await Promise.all(writers.map((each) => each.stop()))).reduce((sum, each) => sum + each)
     const citizen = cluster.citizen()
