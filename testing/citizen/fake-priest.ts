@@ -143,6 +143,14 @@ type Of<T extends CitizenRequest['type']> = Extract<CitizenRequest, { type: T }>
 export type Petition = Of<'petition'>
 type Opening = Of<'session'>
 
+/** Like `script`, and says that it has the built-in store. Only then does a client use the newer operations. */
+export const withStore =
+  (script: Script): Script =>
+  (...args) => {
+    const reply = script(...args)
+    return reply?.type === 'welcome' ? { ...reply, attached: true } : reply
+  }
+
 export const errorReply = (id: number, code: ErrorCode, outcome: Outcome = ERROR_CODES[code]): CitizenReply => ({
   type: 'error',
   id,

@@ -1,7 +1,14 @@
-import { DELETED_MAX, lockQuestion } from '@paxon/law'
+import { ACQUIRE_LEVEL, DELETED_MAX, lockQuestion } from '@paxon/law'
 import type { Name } from '@paxon/synod'
 import { type CitizenRequest, decodeRollAnswer, encodeReplies, encodeRollAnswer, utf8 } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.ts'
+import {
+  errorReply,
+  FakeParliament,
+  FakePriest,
+  type Script,
+  serving,
+  withStore,
+} from '../../../testing/citizen/fake-priest.ts'
 import { failure, World } from '../../../testing/citizen/world.ts'
 import { Citizen, type Lease, type WriteOptions } from '../src/index.ts'
 
@@ -12,10 +19,10 @@ const REPLACED = { code: 'WRONG_PARLIAMENT', outcome: 'none' }
 const GONE = { code: 'STATE_GONE', outcome: 'none' }
 
 /** Ada follows restores. Bob knows only `next`, the parliament that `replace` puts in the place of hers. */
-function setUp(script = serving) {
+function setUp(script = serving, level?: number) {
   const world = new World(1)
   const priest = (name: string, of: FakeParliament) => new FakePriest(world, name, of, { script })
-  const [old, next] = [new FakeParliament(), new FakeParliament(OTHER)]
+  const [old, next] = [new FakeParliament(undefined, level), new FakeParliament(OTHER, level)]
   let alpha = priest('alpha', old)
   const ada = world.citizen({ at: alpha.url, followRestore: true })
   const bob = world.citizen({ at: priest('beta', next).url })
@@ -80,6 +87,26 @@ describe('after a restore', () => {
     await replace()
     await world.pass(5_000)
     expect(await valueAt('node')).toBe(null)
+  })
+
+  test('a lock whose late answer was still to be confirmed is taken anew', async () => {
+    let answersAcquire = false
+    const renewing = Promise.withResolvers<void>()
+    const script: Script = (request, priest, connection) => {
+      const isRenewal = request.type === 'inquiry' && Buffer.from(request.body).includes('renew')
+      if (isRenewal) renewing.resolve()
+      const isMute = isRenewal || (has('"acquire"')(request) && !answersAcquire)
+      return isMute && priest.parliament.id !== OTHER ? null : serving(request, priest, connection)
+    }
+    const { world, old, next, ada, replace, valueAt } = setUp(withStore(script), ACQUIRE_LEVEL)
+    const asking = ada.acquire('l', { ttlMs: 20_000, deadlineMs: 60_000 })
+    await world.pass(8_100)
+    answersAcquire = true
+    await world.until(renewing.promise)
+    next.restore(old)
+    await replace()
+    await world.until(ada.put('k', 'v', { lock: await world.until(asking) }))
+    expect(await valueAt('k')).toBe('v')
   })
 
   type Work = (lock: NonNullable<WriteOptions['lock']> | null) => Promise<void>

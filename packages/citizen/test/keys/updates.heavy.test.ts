@@ -4,6 +4,7 @@ import {
   FakePriest,
   type Petition,
   type Script,
+  withStore,
 } from '../../../../testing/citizen/fake-priest.ts'
 import { failure, World } from '../../../../testing/citizen/world.ts'
 import type { Citizen } from '../../src/index.ts'
@@ -204,10 +205,9 @@ describe('a chain of updates', () => {
     const script: Script = (request, priest) => {
       const treated =
         request.type === 'petition' ? treat(request, priest.asked('petition').indexOf(request) + 1, priest) : undefined
-      const reply = treated === undefined ? priest.answer(request) : treated
-      return reply?.type === 'welcome' ? { ...reply, attached: true } : reply
+      return treated === undefined ? priest.answer(request) : treated
     }
-    const alpha = new FakePriest(world, 'alpha', parliament, { script })
+    const alpha = new FakePriest(world, 'alpha', parliament, { script: withStore(script) })
     return {
       world,
       parliament,

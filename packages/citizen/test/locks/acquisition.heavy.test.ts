@@ -1,7 +1,17 @@
 import type { Citizen } from '@paxon/citizen'
+import { ACQUIRE_LEVEL } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, said } from '../../../../testing/citizen/citizen.ts'
+import {
+  errorReply,
+  FakeParliament,
+  FakePriest,
+  type Script,
+  serving,
+  withStore,
+} from '../../../../testing/citizen/fake-priest.ts'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.ts'
+import { World } from '../../../../testing/citizen/world.ts'
 
 /** A request for a lock begins its own lease, if it finds none to share. */
 
@@ -124,6 +134,26 @@ test('the abort of one request does not fail another that has waited for its lea
   expect([await holders('a'), await holders('b')]).toMatchObject([[], [{ token }]])
 })
 
+test('a web lock whose request was aborted is free for the next request, also if its end is refused once', async () => {
+  const world = new World(1)
+  let ends = 0
+  const script: Script = (request, priest, connection) => {
+    const body = request.type === 'petition' ? Buffer.from(request.body) : ''
+    if (body.includes('"abandon"') && ends++ === 0) return errorReply(request.id, 'OVERLOADED')
+    const reply = serving(request, priest, connection)
+    return body.includes('"wait":true') ? null : reply
+  }
+  const alpha = new FakePriest(world, 'alpha', new FakeParliament(undefined, ACQUIRE_LEVEL), {
+    script: withStore(script),
+  })
+  const { locks } = world.citizen({ at: alpha.url })
+  const stop = new AbortController()
+  locks.request('l', { signal: stop.signal }, () => {}).catch(() => {})
+  await world.pass(100)
+  stop.abort()
+  expect([await world.until(locks.request('l', { ifAvailable: true }, (lock) => lock?.name)), ends]).toEqual(['l', 2])
+})
+
 test('a request whose answer is lost in an outage frees the lock afterwards', async () => {
   const { island, ada, holders } = await setUp()
   island.hub.cut('alpha', 'ada')
@@ -147,18 +177,27 @@ test.each([
   expect(await holders('l')).toEqual([])
 })
 
-test('a lock counts as lost before another program gets it, however late its answer was', async () => {
-  const { island, ada, bob, soon, cut, delay } = await setUp()
-  delay(0, 700)
-  const held = await soon(ada.acquire('l', { ttlMs: 2_000 }))
-  cut('ada')
-  let lostAt = Number.POSITIVE_INFINITY
-  held.signal.onabort = () => {
-    lostAt = island.clock.now()
-  }
-  await soon(bob.acquire('l'))
-  expect(island.clock.now() - lostAt).toBeGreaterThanOrEqual(400)
-})
+// After 900 ms, the lease is renewed before the lock is handed over.
+test.each([700, 900])(
+  'a lock counts as lost before another gets it, however late its answer was: %d ms',
+  async (ms) => {
+    const { island, ada, bob, soon, cut, delay } = await setUp()
+    delay(0, ms)
+    const asking = ada.acquire('l', { ttlMs: 2_000 })
+    await island.pass(100)
+    delay(0, 700)
+    await island.pass(ms - 50)
+    island.hub.cut('ada', 'alpha')
+    const held = await soon(asking)
+    cut('ada')
+    let lostAt = Number.POSITIVE_INFINITY
+    held.signal.onabort = () => {
+      lostAt = island.clock.now()
+    }
+    await soon(bob.acquire('l'))
+    expect(island.clock.now() - lostAt).toBeGreaterThanOrEqual(400)
+  },
+)
 
 test.each([
   ['is renewed before its work begins', 7_900, true],
