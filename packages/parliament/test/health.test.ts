@@ -33,7 +33,7 @@ const network: Network = {
     connections.push(name)
     const send = (frame: Uint8Array[]) => {
       const replies = decodeRequests(Buffer.concat(frame)).map((request) => replyTo(request, name, url))
-      connection.onFrame(Buffer.concat(encodeReplies(replies as CitizenReply[])))
+      void Promise.resolve().then(() => connection.onFrame(Buffer.concat(encodeReplies(replies as CitizenReply[]))))
     }
     const connection = { send, close() {} } as unknown as Connection
     return clock.after(ms, () => done(hangsUp || refusal ? null : connection, refusal ?? null))

@@ -30,7 +30,8 @@ export const LIMITS = {
   EARLIER_MAX: [1, 4],
   EXPIRED_MAX: [1, 2],
   LIST_ENTRIES_MAX: [2, 12],
-  LONG_CHARS: [1, 12],
+  // The name of an operation must stay in its JSON.
+  LONG_CHARS: [10, 16],
   PAGE_BYTES_MAX: [300, 2_000],
   PIECE_BYTES: [16, 500],
   RENEWED_MAX: [1, 3],
