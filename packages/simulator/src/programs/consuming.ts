@@ -13,7 +13,7 @@ const SUM = 'sum'
 /** The consumer's result: the number of orders. Each is put once, so a change that counts twice or never shows. */
 const COUNT = 'count'
 /** The probabilities that an operator asks for a rebuild during a call, and that a program ends at a step of one. */
-const [REBUILD_SHARE, INTERRUPT_SHARE] = [0.4, 0.15]
+const [REBUILD_SHARE, INTERRUPT_SHARE] = [0.4, 0.4]
 /** A handler writes extra keys only in this many batches. Otherwise a large decree takes minutes to simulate. */
 const COPYING_BATCHES = 60
 const KEYS = { prefix: ORDERS }
