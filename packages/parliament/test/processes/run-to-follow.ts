@@ -26,14 +26,12 @@ export class RunToFollow {
     // The level is held, so that the run stays the same when a new level changes what clients send.
     island.god(island.names, null, LIVE_LEVEL)
     for (const name of NAMES)
-      void island
-        .host(name)
-        .start({
-          holdLevel: LIVE_LEVEL,
-          messagebook: 'whole',
-          openBookFile: () => this.book(name),
-          law: this.law(name),
-        })
+      void island.host(name).start({
+        holdLevel: LIVE_LEVEL,
+        messagebook: 'whole',
+        openBookFile: () => this.book(name),
+        law: this.law(name),
+      })
     await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
     const merchant = this.citizen()
     const farmer = this.citizen()
