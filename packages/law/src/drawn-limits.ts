@@ -5,8 +5,8 @@ const redraws: ((draw: Draw) => void)[] = []
 
 /**
  * Registers a module's limits, which it declares with `let`, so that the simulator can make them small enough for a
- * short run to reach. Nothing else assigns them. Read such a limit where it is used: a copy made at load time would keep
- * the value of production.
+ * short run to reach. Nothing else assigns them. Read such a limit where it is used: a copy made at load time would
+ * keep the value of production.
  */
 export function drawable(redraw: (draw: Draw) => void): void {
   redraws.push(redraw)

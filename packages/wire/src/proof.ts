@@ -13,7 +13,9 @@ const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * byte
 
 export const NONCE_BYTES = 16
 const nonceSchema = hex(NONCE_BYTES)
-/** With `room`, the listener keeps a frame of up to that many bytes behind the proof, and reads it if the proof holds. */
+/**
+ * With `room`, the listener keeps a frame of up to that many bytes behind the proof, and reads it if the proof holds.
+ */
 const challengeSchema = () =>
   object({ type: z.literal('challenge'), nonce: nonceSchema, room: numberSchema.optional() })
 export const TAG_BYTES = 16

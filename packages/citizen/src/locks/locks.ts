@@ -28,8 +28,8 @@ type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
 /**
- * Acquires and releases a citizen's locks. Locks share leases, since each lease has to be renewed and ended. A lease can
- * hold or wait for a given lock only once, so concurrent callers of the same lock get different leases.
+ * Acquires and releases a citizen's locks. Locks share leases, since each lease has to be renewed and ended. A lease
+ * can hold or wait for a given lock only once, so concurrent callers of the same lock get different leases.
  */
 export class LockTaker {
   readonly leaders: Leaders
@@ -305,8 +305,8 @@ export class LockTaker {
     const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
     let until = this.#clock.now() + deadlineMs
     const mayAcquire = earlier === undefined && wish.op !== 'steal' && this.#calls.storeLevel() >= ACQUIRE_LEVEL
-    // Only the first round asks for the lock together with a new lease. A failed try leaves no lease, so many tries that
-    // wait for each other's leases would otherwise pass one at a time.
+    // Only the first round asks for the lock together with a new lease. A failed try leaves no lease, so many tries
+    // that wait for each other's leases would otherwise pass one at a time.
     for (let isFirst = true; ; isFirst = false) {
       const found = this.#leaseFor(wish, until)
       const isAtHand = found !== null && found.lease !== null

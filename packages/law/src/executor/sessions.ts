@@ -161,8 +161,9 @@ export class Sessions {
   }
 
   /**
-   * Ends the sessions of a removed account, with their kept answers. An offered one keeps its place until it is evicted,
-   * without an owner and with every seq used up. Dropping it now would withdraw the fresh offers of other clients.
+   * Ends the sessions of a removed account, with their kept answers. An offered one keeps its place until it is
+   * evicted, without an owner and with every seq used up. Dropping it now would withdraw the fresh offers of other
+   * clients.
    */
   endAllOf(owner: string): void {
     for (const session of this.byId.values()) {

@@ -96,7 +96,9 @@ export class VerifyingDoor implements Door {
    * until they have closed.
    */
   private readonly unproved = new Map<Connection, () => void>()
-  /** The frames that have followed a proof while it is checked, as when the priest first catches up with the accounts. */
+  /**
+   * The frames that have followed a proof while it is checked, as when the priest first catches up with the accounts.
+   */
   private readonly early = new Map<Connection, Uint8Array[]>()
   /** Open authenticated connections, each with a function that unregisters it from its secret. */
   private readonly proved = new Map<Connection, () => void>()

@@ -21,8 +21,8 @@ const REPEAT_MS = 300_000
 const now = () => Number(process.hrtime.bigint() / 1_000_000n)
 
 /**
- * The users of one account, under `serve`. A caller over HTTP makes deposits with an `Idempotency-Key`, and a service of
- * each given release mirrors the balance at every priest. The services and a second caller over HTTP compete for one
+ * The users of one account, under `serve`. A caller over HTTP makes deposits with an `Idempotency-Key`, and a service
+ * of each given release mirrors the balance at every priest. The services and a second caller over HTTP compete for one
  * lock, and note in a file when they enter and leave it.
  */
 export class Bank {
@@ -101,7 +101,9 @@ export class Bank {
     expect(await citizen.lockStatus('bank/vault')).toMatchObject({ holders: [], waiting: [] })
   }
 
-  /** Checks that no two have held the lock at once, that its tokens have grown, and that no stale mirror was in touch. */
+  /**
+   * Checks that no two have held the lock at once, that its tokens have grown, and that no stale mirror was in touch.
+   */
   private expectNoFault(): void {
     expect(this.faults).toEqual([])
     const tokenIn = (line = 'leave 0') => Number(line.split(' ')[1])

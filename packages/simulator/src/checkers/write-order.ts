@@ -4,9 +4,9 @@ import type { Verdict } from '../outcome.ts'
 import { idOf, type Timeline } from './timeline.ts'
 
 /**
- * Checks that a president proposes a session's writes of one key in the order in which one connection has brought them. The
- * law refuses a write that has overtaken another, and its client sends it again, so the ledger alone would hide a priest
- * that reorders. Below feature level 11, nothing would repair the order.
+ * Checks that a president proposes a session's writes of one key in the order in which one connection has brought them.
+ * The law refuses a write that has overtaken another, and its client sends it again, so the ledger alone would hide a
+ * priest that reorders. Below feature level 11, nothing would repair the order.
  */
 export function checkWriteOrder(timeline: Timeline, { repeat, delay }: MessengersPlan, verdict: Verdict): void {
   const keys = new Set<string>()
@@ -14,7 +14,8 @@ export function checkWriteOrder(timeline: Timeline, { repeat, delay }: Messenger
   for (const { priest, request, arrivedAt } of timeline.exchanges) {
     if (request.type !== 'petition') continue
     const proposal = timeline.firstProposalOf(request)
-    // A write may change its place while it waits for a president, is repeated, or is forwarded in a frame that is late.
+    // A write may change its place while it waits for a president, is repeated, or is forwarded in a frame that is
+    // late.
     if (proposal === undefined || arrivedAt < proposal.proposesSince) continue
     const [first, second] = timeline.attemptsOf(request)
     if (first?.request !== request || (second !== undefined && second.arrivedAt <= proposal.at)) continue

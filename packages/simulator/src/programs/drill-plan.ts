@@ -25,8 +25,8 @@ const NEVER_MS = 1e9
 /** The jobs that depend most on sessions, leases and retries get more drills. */
 const FAVOURED: readonly Job[] = ['write', 'keys', 'keys', 'keys', 'share', 'share']
 /**
- * These jobs reach the rare cases of two at once, and disturb no other job. So one service may have each of them besides
- * the jobs of its drill, in this fraction of the drills.
+ * These jobs reach the rare cases of two at once, and disturb no other job. So one service may have each of them
+ * besides the jobs of its drill, in this fraction of the drills.
  */
 const BESIDE = [
   ['watch', 0.4],

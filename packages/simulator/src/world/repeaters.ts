@@ -75,8 +75,8 @@ export class Repeater extends SimulatedProgram<WriterPlan> {
   }
 
   /**
-   * Asks for a lock as the HTTP API does for a request with a key, and withdraws some attempts. Nobody renews the lease.
-   * The model of the store judges the answers.
+   * Asks for a lock as the HTTP API does for a request with a key, and withdraws some attempts. Nobody renews the
+   * lease. The model of the store judges the answers.
    */
   private lock(): void {
     const { chance, world } = this

@@ -6,7 +6,9 @@
 export const WHOLE = { seed: 7_969, seeds: 60 } as const
 export const PROGRAMS = { seed: 209, seeds: 32 } as const
 export const DRILLS = { seed: 700_001, seeds: 20 } as const
-/** Few seeds show a client a corrupted value. These do, since a busy client stays at the priest whose law goes wrong. */
+/**
+ * Few seeds show a client a corrupted value. These do, since a busy client stays at the priest whose law goes wrong.
+ */
 export const CORRUPTED = [14_652, 22_400] as const
 
 export interface Seeds {
