@@ -571,7 +571,8 @@ inWholeBrowser(
         await page.goto(link)
         await shows('#hour .moment', new RegExp(`${elected} presides. ${killed} is absent`, 'i'))
         await shows('#hour [data-name=rss]', `${killed} no sample`)
-        await shows('#hour', `gaps in the samples of ${killed}`)
+        // A priest that an earlier test has frozen has gaps too.
+        await shows('#hour', new RegExp(`gaps in the samples of (\\w+, )*${killed}`))
         await shows('#happenings .absence', new RegExp(`${killed} is absent.\\d+ s ago`, 'i'))
         await shows('#happenings .election', new RegExp(`${elected} presides.* ago`, 'i'))
         await expectUsable()
