@@ -1,6 +1,16 @@
 import * as fc from 'fast-check'
 import { CountingLaw, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.ts'
-import { type DecreeOutcome, decodeEnvelope, LawExecutor, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from '../../src/index.ts'
+import { INTEGER_BYTES } from '../../src/encoding.ts'
+import { voidedIn } from '../../src/executor/voiding.ts'
+import {
+  type DecreeOutcome,
+  decodeEnvelope,
+  LATEST_LEVEL,
+  LawExecutor,
+  SESSIONS_MAX,
+  UNACKED_ANSWERS_MAX,
+  voidingBody,
+} from '../../src/index.ts'
 
 /** The rules of sessions in the simplest form: it forgets no answer, and searches all of them. */
 class NaiveBook {
@@ -29,8 +39,14 @@ class NaiveBook {
     if (session === undefined) return { kind: 'ended' }
     session.usedAt = number
     session.acked = Math.max(session.acked, envelope.acked)
-    if (envelope.seq <= session.acked) return { kind: 'acknowledged' }
     const kept = this.answers.filter((a) => a.session === session.number && a.seq > session.acked)
+    if (envelope.seq === envelope.acked && envelope.body.length % INTEGER_BYTES === 0) {
+      const isOpen = (seq: number) => seq > session.acked && !kept.some((a) => a.seq === seq)
+      const voided = [...new Set(voidedIn(envelope.body))].filter(isOpen)
+      if (kept.length + voided.length > UNACKED_ANSWERS_MAX) return { kind: 'full' }
+      for (const seq of voided) this.answers.push({ session: session.number, seq, outcome: { kind: 'acknowledged' } })
+    }
+    if (envelope.seq <= session.acked) return { kind: 'acknowledged' }
     const before = kept.find((a) => a.seq === envelope.seq)
     if (before !== undefined) return before.outcome
     if (kept.length === UNACKED_ANSWERS_MAX) return { kind: 'full' }
@@ -55,6 +71,12 @@ function anyDecree(sessions: fc.Arbitrary<number>, seqs: fc.Arbitrary<number>): 
           petition(session, seq, `${seq}`, { acked: Math.max(0, acked - 4), time }),
         ),
     },
+    {
+      weight: 3,
+      arbitrary: fc
+        .tuple(sessions, fc.array(seqs, { maxLength: 3 }), fc.nat(4))
+        .map(([session, voided, acked]) => petition(session, acked, voidingBody(voided), { acked })),
+    },
     { weight: 3, arbitrary: anyTime.map(opening) },
     { weight: 1, arbitrary: anyTime.map((time) => inquiry(new Uint8Array(0), time)) },
     { weight: 1, arbitrary: fc.constant(OLIVE_DAY) },
@@ -62,13 +84,15 @@ function anyDecree(sessions: fc.Arbitrary<number>, seqs: fc.Arbitrary<number>): 
   )
 }
 
+const newExecutor = () => new LawExecutor(new CountingLaw(), { seats: [], alpha: 1, level: LATEST_LEVEL })
+
 /**
  * Both executors carry out the same decrees. After `restartAt` of them the real one is saved and restored into a new
  * one.
  */
 function compare(before: readonly Uint8Array[], decrees: readonly Uint8Array[], restartAt: number): void {
   const naive = new NaiveBook()
-  let executor = new LawExecutor(new CountingLaw())
+  let executor = newExecutor()
   let number = 0
   for (const decree of before) {
     number++
@@ -78,7 +102,7 @@ function compare(before: readonly Uint8Array[], decrees: readonly Uint8Array[], 
   for (const [index, decree] of decrees.entries()) {
     if (index === restartAt) {
       const snapshot = executor.snapshot()
-      executor = new LawExecutor(new CountingLaw())
+      executor = newExecutor()
       executor.restore(snapshot)
     }
     number++
@@ -90,6 +114,17 @@ test('as the naive executor: few sessions, restored from a snapshot at any decre
   await fc.assert(
     fc.property(fc.array(anyDecree(fc.nat(8), smallSeq), { maxLength: 60 }), fc.nat(60), (decrees, restartAt) =>
       compare([opening(), opening()], decrees, restartAt),
+    ),
+    { numRuns: 300 },
+  )
+})
+
+test('as the naive executor: one session, in which most petitions are retries', async () => {
+  await fc.assert(
+    fc.property(
+      fc.array(anyDecree(fc.constant(1), smallSeq), { minLength: 20, maxLength: 40 }),
+      fc.nat(40),
+      (decrees, restartAt) => compare([opening()], decrees, restartAt),
     ),
     { numRuns: 300 },
   )
