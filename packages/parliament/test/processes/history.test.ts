@@ -51,7 +51,7 @@ describe('in an empty folder', () => {
     await terminal.raiseOnePriest()
     const ofFolders = /^### Read a priest's folder$.*?^## /ms.exec(manual('reference/COMMANDS'))
     await followBlocks(`${manual('operations/HISTORY')}${ofFolders}`, 4)
-    expect(await run('undo flags/ --prefix --decrees 7')).toMatchObject({
+    expect(await run('undo flags/ --prefix --decrees 4')).toMatchObject({
       code: 3,
       stdout: expect.stringMatching(/^add\tflags\/dark\nwrote 1 key and deleted 0 /),
       stderr: expect.stringMatching(/flags\/beta is left as it is, since it was changed later\n.*values are mixed/),
@@ -59,9 +59,9 @@ describe('in an empty folder', () => {
     await recorded()
     expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
     const [all, [status]] = [await json('history flags/ --prefix'), await json('status')]
-    expect(await json('history flags/ --prefix --after 6')).toEqual(all.slice(2))
-    expect(await json(`history flags/ --prefix --after p${status?.parliament}.6+1`)).toEqual(all.slice(3))
-    expect(await run('history island/alpha flags/dark --after 6')).toMatchObject(refusal(2, /--after/))
+    expect(await json('history flags/ --prefix --after 3')).toEqual(all.slice(2))
+    expect(await json(`history flags/ --prefix --after p${status?.parliament}.3+1`)).toEqual(all.slice(3))
+    expect(await run('history island/alpha flags/dark --after 3')).toMatchObject(refusal(2, /--after/))
   })
 
   test.each([
