@@ -173,20 +173,28 @@ describe('a planted bug is found:', () => {
     expect((await simulate({ seed: withWriters, changePlan: only({}) })).why).toContain('has not ended')
   })
 
-  function withLimiters() {
-    const seed = Array.from({ length: 100 }, (_, i) => i).find((each) => drawPlan(each).limiters.length > 1) ?? 0
-    const limiters = drawPlan(seed).limiters.map((one) => ({ ...one, thinkMs: 30, freezeEveryMs: null }))
-    return simulate({ seed, changePlan: (plan) => ({ ...only({})(plan), olderReleaseShare: 0, limiters }) })
+  /** Returns the first failure in four runs. In some runs no lock meets a limit. */
+  async function withLimiters() {
+    const seeds = Array.from({ length: 200 }, (_, i) => i).filter((each) => drawPlan(each).limiters.length > 1)
+    for (const seed of seeds.slice(0, 4)) {
+      const limiters = drawPlan(seed).limiters.map((one) => ({ ...one, thinkMs: 30, freezeEveryMs: null }))
+      const { why } = await simulate({
+        seed,
+        changePlan: (plan) => ({ ...only({})(plan), olderReleaseShare: 0, limiters }),
+      })
+      if (why !== null) return why
+    }
+    return 'all runs are clean'
   }
 
   it('a transaction may exceed the limit of a prefix', async () => {
     jest.spyOn(PrefixLimits.prototype, 'refusalOfTransaction').mockReturnValue(null)
-    expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
+    expect(await withLimiters()).toContain('written; by the limits of prefixes: refused')
   })
 
   it('a lock may exceed the limit of a prefix', async () => {
     jest.spyOn(PrefixLimits.prototype, 'refusalForLock').mockReturnValue(null)
-    expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
+    expect(await withLimiters()).toContain('written; by the limits of prefixes: refused')
   })
 
   it('a prefix does not get back the memory of its keys', async () => {
@@ -194,7 +202,7 @@ describe('a planted bug is found:', () => {
     jest.spyOn(PrefixLimits.prototype, 'count').mockImplementation(function (this: PrefixLimits, key, moreBytes) {
       count.call(this, key, Math.max(0, moreBytes))
     })
-    expect((await withLimiters()).why).toContain('by the limits of prefixes')
+    expect(await withLimiters()).toContain('by the limits of prefixes')
   })
 
   function withRepeaters() {
