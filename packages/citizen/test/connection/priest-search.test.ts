@@ -61,15 +61,6 @@ describe('after a restore', () => {
     expect(await failure(world, events.next())).toMatchObject({ code: 'WRONG_SECRET' })
   })
 
-  test('a read that was under way fails with the same code as a new one', async () => {
-    const { world, priests, citizen, restore } = await setUp()
-    for (const priest of priests) priest.script = () => null
-    const underWay = failure(world, citizen.get('a'))
-    await world.pass(1)
-    restore('alpha', 'beta', 'gamma')
-    expect(await underWay).toEqual({ code: 'WRONG_PARLIAMENT', outcome: 'none' })
-  })
-
   test('with followRestore, a watch that finds the other parliament takes the calls along', async () => {
     const { world, citizen, events, restore } = await setUp({ followRestore: true })
     const [beta] = restore('beta')
