@@ -131,6 +131,20 @@ test('a first write that is sent again survives the removal of another account',
   island.closeCitizens()
 })
 
+test("a removed account's client writes again once its secret is accepted as the parliament's", async () => {
+  const island = await RightsIsland.with({})
+  const admin = island.as('shared')
+  const { secret } = await settled(island, admin.accounts.add('team', { write: [''] }))
+  const citizen = island.as('team', island.follower, { secret })
+  await settled(island, citizen.increment('k'))
+  await settled(island, admin.accounts.remove('team'))
+  for (const name of island.names) island.host(name).priest.setSecrets({ secret: SECRET, acceptSecrets: [secret] })
+  await island.pass(1_000)
+  await settled(island, citizen.increment('k'))
+  expect((await settled(island, admin.get('k'))).value).toBe('2')
+  island.closeCitizens()
+})
+
 test('beyond its rate limit, an account may void first writes that have opened their sessions', async () => {
   const island = await RightsIsland.with({})
   const terms = { write: [''], bandwidth: 1_000 }

@@ -60,6 +60,11 @@ export class Session {
     this.owner = owner
   }
 
+  /** Whether the session only keeps its place until it is evicted; see {@link Sessions.endAllOf}. */
+  get hasEnded(): boolean {
+    return this.opensFrom > 0 && this.answers.acked === Number.MAX_SAFE_INTEGER
+  }
+
   /**
    * Recognises a retry by its seq.
    * @returns the answer to the first attempt, or `acknowledged` where it is no longer kept or `seq` is void; null for a
@@ -140,7 +145,7 @@ export class Sessions {
    */
   use(id: number, owner: string | null = null): Session | undefined {
     const session = this.newest?.id === id ? this.newest : this.byId.get(id)
-    if (session === undefined || session.owner !== owner) return undefined
+    if (session === undefined || session.owner !== owner || session.hasEnded) return undefined
     if (session !== this.newest) {
       this.unlink(session)
       this.linkNewest(session)

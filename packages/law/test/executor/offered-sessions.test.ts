@@ -82,6 +82,7 @@ test('the removal of an account ends its sessions for good, and withdraws no off
   expect(executor.canForget(executor.number)).toBe(false)
   executor.restore(executor.snapshot())
   expect([pass(ofTeam).kind, pass({ session: 88_888 }).kind]).toEqual(['ended', 'answered'])
+  expect(pass({ opensFrom: ofTeam.opensFrom }).kind).toBe('ended')
   evictAll()
   expect(pass(ofTeam).kind).toBe('ended')
 })
