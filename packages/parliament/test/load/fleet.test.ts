@@ -49,9 +49,9 @@ test('a mirror costs one request in 2.5 s, also while decrees pass, and the pres
   expect(frames.toPresident).toBeLessThan(3 * 60)
 })
 
-test('while no decree passes, a mirror gets nothing but the answers to its reads', async () => {
+test('while no decree passes, a mirror gets nothing but a confirmation every 2 s', async () => {
   const island = await Island.founded('alpha')
-  // The first watch sets the times of `seen`, which would share the frames of its answers.
+  // The first watch sets the times of `seen`, which would share the frames of its confirmations.
   citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, 'first') }).mirror({ key: 'a' })
   await island.pass(1_200)
   await mirrorsOf(island, [citizenOf(island, ['alpha'])])
@@ -62,7 +62,7 @@ test('while no decree passes, a mirror gets nothing but the answers to its reads
     return 0
   }
   await island.pass(10_000)
-  expect(received).toBe(4)
+  expect(received).toBe(5)
 })
 
 /** A mirror at a priest with a crowd. `frames` counts what it sends and gets from now on. */
@@ -91,10 +91,10 @@ async function mirrorInCrowd() {
   return { island, alpha, network, mirror, frames, touches }
 }
 
-test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s all the same', async () => {
+test('in a crowd mirrors rarely ask, stay in touch, and lose it within 5 s all the same', async () => {
   const { island, alpha, mirror, frames, touches } = await mirrorInCrowd()
   await island.pass(9_000)
-  expect([frames, touches]).toEqual([{ sent: 3, received: 3 }, []])
+  expect([frames, touches]).toEqual([{ sent: 1, received: 5 }, []])
   alpha.freeze()
   await island.until(() => !mirror.inTouch, 5_000)
 })
@@ -183,14 +183,14 @@ test('the mirrors of a priest that is killed go to both of the others', async ()
     [0.1, 0.3].map((chance) => citizenOf(island, names, { chance: () => chance })),
   )
   island.follower.kill()
-  const asked = new Set<string>()
+  const serving = new Set<string>()
   await island.pass(1_000)
   island.delayMs = (from, to) => {
-    if (from === 'citizen') asked.add(to)
+    if (to === 'citizen') serving.add(from)
     return 0
   }
-  await island.pass(2_000)
-  expect(asked).toEqual(new Set(names.slice(1)))
+  await island.pass(2_500)
+  expect(serving).toEqual(new Set(names.slice(1)))
 })
 
 test('clients that find a priest full go to the next, and a learner makes room for more', async () => {
