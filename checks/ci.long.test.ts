@@ -21,7 +21,6 @@ const PROGRAMS = [
   'mmdebstrap',
   'nft',
   'nginx',
-  'npm',
   'openssl',
   'prometheus',
   'python3',
@@ -43,10 +42,11 @@ function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as s
       standIn(`clone/scripts/${name}`, `echo "TIMED=$TIMED"\n${failIf(`${name} $1`)}`)
     standIn('clone/node_modules/.bin/biome', failIf('biome'))
     for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
+    standIn('bin/npm', failIf('$3'))
     standIn('bin/id', `echo ${user}`)
     standIn('bin/uname', 'echo Linux x86_64')
     const count = '[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))'
-    standIn('bin/node', `${count}\n${failIf('$2')}`)
+    standIn('bin/node', count)
     const paths = execFileSync('bash', ['-c', 'type -P "$@"', '', ...TOOLS], { encoding: 'utf8' }).split('\n')
     for (const [i, name] of TOOLS.entries()) symlinkSync(paths[i] ?? '', join(folder, 'bin', name))
     const env = { PATH: join(folder, 'bin'), CI: 'true', SYSTEM_PYTHON: 'python3' }
@@ -110,6 +110,7 @@ test('with names of parts it runs only those, and refuses an unknown name', () =
   const commandsOf = (...flags: string[]) => commandsIn(runCi({ flags }))
   expect(commandsOf('heavy', 'quick')).toEqual([
     expect.stringContaining('biome check'),
+    'npm run --silent types',
     './scripts/test',
     './scripts/test-suite heavy',
   ])
