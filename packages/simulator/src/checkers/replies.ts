@@ -3,9 +3,12 @@ import {
   type DecreeOutcome,
   decodeEnvelope,
   EMPTY_QUESTION,
+  isRenewal,
   isVoiding,
   type Law,
   LawExecutor,
+  type RenewAnswer,
+  renewQuestion,
   voidedIn,
 } from '@paxon/law'
 import { type Decree, sameDecree } from '@paxon/synod'
@@ -78,13 +81,21 @@ function objectionToRead({ request, after }: Exchange<Request<'inquiry'>>, answe
   if (request.turn !== undefined) return null
   // A priest with many watching clients answers an empty read with the pause before the next one.
   if (sameDecree(request.body, EMPTY_QUESTION) && decodeMirrorPace(answer.body) !== null) return null
-  const atDecree = executor.inquire(request.body)
+  const atDecree = executor.inquire(answeredPart(request.body, answer.body))
   if (atDecree.kind !== 'answered') return null
   // A priest lets locks age by its own clock since the last decree: never backwards, and all by the same time.
   const quietMs = lockTimeIn(answer.body) - lockTimeIn(atDecree.bytes)
   const right = quietMs > 0 ? executor.inquire(request.body, null, quietMs) : atDecree
   if (right.kind !== 'answered' || withoutTimes(right.bytes) === withoutTimes(answer.body)) return null
   return `it says ${shown(answer.body)} instead of ${shown(right.bytes)}`
+}
+
+/** A long answer to a renewal leaves out the last leases. Where it ends depends on the renewals merged with it. */
+function answeredPart(question: Uint8Array, answer: Uint8Array): Uint8Array {
+  const count = isRenewal(question) ? readJson<Partial<RenewAnswer>>(answer).leases?.length : 0
+  if (!count) return question
+  const { renew, queues = false } = readJson<{ renew: number[]; queues?: boolean }>(question)
+  return renewQuestion(renew.slice(0, count), queues)
 }
 
 /** Returns the `time` of a lock's state, or the age of the first holder in a list of locks; 0 for other answers. */

@@ -29,8 +29,8 @@ interface Proposal {
   /** When the first decree of that ballot was proposed, and when this one was. */
   readonly proposesSince: number
   readonly at: number
-  /** How many other writes were proposed before it. */
-  readonly place: number
+  /** The decree's number. A lower one may be sent later, if its first frame was lost or its link was full. */
+  readonly number: number
 }
 
 /** A point in the handling of a request or a decree, at which a fault may be aimed. */
@@ -150,16 +150,16 @@ export class Timeline {
     return this.attempts.get(idOf(write)) ?? []
   }
 
-  proposed(inBallot: Ballot, decrees: readonly Decree[]): void {
+  proposed(inBallot: Ballot, from: number, decrees: readonly Decree[]): void {
     const [priest, ballot, at] = [inBallot.by.name, JSON.stringify(inBallot), this.clock.now]
     const proposesSince = this.ballotTimes.getOrInsert(ballot, at)
-    for (const envelope of decrees.map((decree) => (decree.length === 0 ? null : decodeEnvelope(decree)))) {
+    for (const [index, decree] of decrees.entries()) {
+      const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
       if (envelope === null) continue
       this.onMoment?.({ kind: `proposes ${kindOfDecree(envelope)}`, priest })
       if (envelope.kind !== 'decree') continue
       this.proposedTimes.getOrInsert(`${idOf(envelope)} ${envelope.time}`, at)
-      const place = this.firstProposals.size
-      this.firstProposals.getOrInsert(idOf(envelope), { by: priest, ballot, proposesSince, at, place })
+      this.firstProposals.getOrInsert(idOf(envelope), { by: priest, ballot, proposesSince, at, number: from + index })
     }
   }
 

@@ -10,7 +10,7 @@ import { idOf, type Timeline } from './timeline.ts'
  */
 export function checkWriteOrder(timeline: Timeline, { repeat, delay }: MessengersPlan, verdict: Verdict): void {
   const keys = new Set<string>()
-  const lastByKey = new Map<string, { readonly id: string; readonly place: number }>()
+  const lastByKey = new Map<string, { readonly id: string; readonly number: number }>()
   for (const { priest, request, arrivedAt } of timeline.exchanges) {
     if (request.type !== 'petition') continue
     const proposal = timeline.firstProposalOf(request)
@@ -26,9 +26,9 @@ export function checkWriteOrder(timeline: Timeline, { repeat, delay }: Messenger
       const name = `${request.session} ${first.connection} ${proposal.ballot} ${key}`
       const last = lastByKey.get(name)
       // The write of a turn belongs to a call that began before the writes that wait for it.
-      if (last !== undefined && last.place > proposal.place && request.turn === undefined)
+      if (last !== undefined && last.number > proposal.number && request.turn === undefined)
         return verdict.wrong(`${proposal.by} proposed the write ${id} before ${last.id}, an earlier one of ${key}`)
-      lastByKey.set(name, { id, place: proposal.place })
+      lastByKey.set(name, { id, number: proposal.number })
     }
   }
 }

@@ -92,7 +92,7 @@ export class Site {
     const priests = [...plan.priests, ...(plan.rollChanges?.spares ?? [])]
     this.machines = priests.map((priest) => new PriestHost(this.world, priest, chance.split(priest.name)))
     this.world.monitor.hosts = this.machines
-    this.world.monitor.onProposal = ({ ballot, decrees }) => this.world.timeline.proposed(ballot, decrees)
+    this.world.monitor.onProposal = ({ ballot, from, decrees }) => this.world.timeline.proposed(ballot, from, decrees)
     const names = plan.priests.map(({ name }) => name)
     this.roll = names
     this.god = new GodHost(this.world, { host: GOD, names, alpha: plan.alpha }, chance.split(GOD))

@@ -125,10 +125,12 @@ export const readTotal = (answer: Uint8Array): number => Number(decoder.decode(a
 export function tokenOfBody(body: Uint8Array): string | null {
   const addition = readAddition(body)
   if (addition !== null) return addition.token
-  const { op, value, to } = parseAttached(body) as Partial<Record<'op' | 'value' | 'to', string>>
-  // A value serves as the petition's unique id, but not for these lock requests. The library resends a `share` value
-  // after losing a lease, and all of a citizen's steals have the same value.
-  if (op === 'share' || op === 'steal') return null
+  const { op, value, to, shared } = parseAttached(body) as Partial<
+    Record<'op' | 'value' | 'to', string> & { shared: boolean }
+  >
+  // A value serves as the petition's unique id, but not for these lock requests. The library asks for a shared lock
+  // again after losing a lease, and all of a citizen's steals have the same value.
+  if (op === 'share' || op === 'steal' || shared) return null
   const written = value ?? to
   return written === undefined || written === '' ? null : tokenOfValue(written)
 }
