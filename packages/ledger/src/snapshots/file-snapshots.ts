@@ -162,9 +162,7 @@ export class FileSnapshots implements SnapshotStore {
       const info = this.list.find(number)
       if (info?.agreed !== false) return finished()
       const end = (error: unknown): void => {
-        // After a failure the new name may exist only in the OS cache, and no later fsync would make it durable. Drop
-        // the snapshot.
-        if (error !== null) this.remove(number)
+        if (error !== null) this.undoAgree(number)
         // The snapshot may have been removed during the fsync.
         else if (this.list.find(number) === info) this.keep({ ...info, agreed: true })
         // Release the queue only after updating `list`: the next operation may read the snapshot under its new name.
@@ -177,6 +175,19 @@ export class FileSnapshots implements SnapshotStore {
       }
       disk.syncFolder(folder, end)
     })
+  }
+
+  /**
+   * After a failed fsync the new name may exist only in the OS cache, and no later fsync would make it durable. So the
+   * file gets its old name back until the next start. It is kept, since it may be the last copy from which a paused law
+   * can start.
+   */
+  private undoAgree(number: number): void {
+    try {
+      this.options.disk.rename(this.path({ kind: 'agreed', number }), this.path({ kind: 'saved', number }))
+    } catch {
+      this.remove(number)
+    }
   }
 
   remove(number: number, unreadable?: Error | null): void {

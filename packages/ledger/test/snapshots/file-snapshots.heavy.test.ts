@@ -45,6 +45,24 @@ test('a snapshot is read as it was written, before and after a crash', () => {
   expect(readDigest(machine, last, 7)).toBe(digestOf(bytes))
 })
 
+test.each(['kill', 'crash'] as const)('a snapshot whose agreement cannot be synced is agreed after a %s', (end) => {
+  const machine = new Machine()
+  const ledger = founded(machine)
+  finishSnapshot(machine, ledger.snapshots.write(7), lawAt(7))
+  machine.disk.failNextSync()
+  ledger.snapshots.agree(7)
+  machine.queue.run()
+  expect(ledger.snapshots.all).toMatchObject([{ number: 7, agreed: false }])
+  expect(readDigest(machine, ledger, 7)).toBe(digestOf(lawAt(7)))
+  machine[end]()
+  const again = machine.open()
+  expect(again.snapshots.all).toMatchObject([{ number: 7, agreed: false }])
+  again.snapshots.agree(7)
+  machine.queue.run()
+  machine.crash()
+  expect(machine.open().opened.snapshot).toMatchObject({ number: 7, agreed: true })
+})
+
 test('a snapshot can be read while a majority agrees on it', () => {
   const machine = new Machine()
   const ledger = founded(machine)
