@@ -9,7 +9,10 @@ import {
   withTag,
 } from '@paxon/law'
 import { checkRepeats } from '../src/checkers/repeats.ts'
+import { drawPlan } from '../src/faults/draw-plan.ts'
 import { Verdict } from '../src/outcome.ts'
+import { Site } from '../src/runs/site.ts'
+import { pass } from '../src/runs/waits.ts'
 import { FaultyLaw } from '../src/world/faulty-law.ts'
 import { History, type Reply } from '../src/world/history.ts'
 
@@ -75,4 +78,19 @@ test.each([
   const verdict = new Verdict(() => {})
   checkRepeats([{ id, counter: 'k', told }], [session, write], LATEST_LEVEL, verdict)
   expect(verdict.isClean).toBe(isClean)
+})
+
+test('a priest that is killed before the slow read of its rebuild can read in its next life', async () => {
+  const lawError = { priest: 'alpha', from: 1, rebuildMs: 100 }
+  const { world, hosts } = new Site({ ...drawPlan(1), lawError }, { seed: 1 })
+  const [alpha] = hosts
+  alpha.start()
+  await pass(world, 2_000)
+  alpha.log.warn({ event: 'law rebuilt' }, 'rebuilds the law')
+  alpha.kill()
+  alpha.start()
+  const done = jest.fn()
+  alpha.disk.readLater(`${alpha.folder}/${alpha.disk.list(alpha.folder)[0]}`, 0, 1, done)
+  await pass(world, 2_000)
+  expect(done).toHaveBeenCalled()
 })

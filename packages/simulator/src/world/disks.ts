@@ -19,8 +19,8 @@ export class WatchedDisk extends SimulatedDisk {
     this.watcher = watcher
   }
 
-  /** Hands the end of the next read to `delay`. */
-  delayNextRead(delay: (read: () => void) => void): void {
+  /** Hands the end of the next read to `delay`. Null withdraws that. */
+  delayNextRead(delay: ((read: () => void) => void) | null): void {
     this.delay = delay
   }
 
