@@ -17,5 +17,17 @@ test("a plan's limits hold for whoever imports them, and those of production ret
 test('drills draw each limit small, middling and as in production', () => {
   const drawn = Array.from({ length: 300 }, (_, seed) => withDrawnLimits(planOfDrill(drawPlan(seed))).drawnLimits ?? {})
   for (const [name, [small, middling]] of Object.entries(LIMITS))
-    expect([name, new Set(drawn.map((limits) => limits[name]))]).toEqual([name, new Set([small, middling, undefined])])
+    expect([name, [...new Set(drawn.map((limits) => limits[name]))]]).toEqual([
+      name,
+      expect.arrayContaining([small, middling, undefined]),
+    ])
+})
+
+test('a distant priest can fetch the olive-days of a new seat in a few seconds, however small the pages are drawn', () => {
+  const [alpha, latencyMs] = [4_096, 50]
+  const pages = Array.from({ length: 100 }, (_, seed) => drawPlan(seed)).flatMap(
+    (plan) => withDrawnLimits({ ...plan, alpha, links: { ...plan.links, latencyMs } }).drawnLimits?.PAGE_DECREES ?? [],
+  )
+  expect(pages.length).toBeGreaterThan(10)
+  expect((alpha / Math.min(...pages)) * 2 * latencyMs).toBeLessThan(5_000)
 })

@@ -171,6 +171,37 @@ const DRILL_SHARES = [0, 0.3, 0.6, 0.85, 0.85, 0.95, 0.95, 1] as const
 const SHARES = [0, 0, 0, 0.3, 0.6, 0.85] as const
 const SMALL_SHARE = 2 / 3
 
+/** The time in which a priest should get through all decrees of a run: half of what the recovery allows. */
+const CATCH_UP_MS = 5_000
+/** What the clients of a busy run write. */
+const DECREES_PER_MS = 0.1
+const DECREE_BYTES = 100
+/** How often a run may fill the α decrees in flight with olive-days, which each change of a seat does. */
+const FILLS = 4
+
+/**
+ * The least values of the limits on one step of catching up. Each step waits for the disk, and for the network if it
+ * asks a peer. With two decrees in a page, the olive-days of one new seat would take up to 2,048 round trips, and in
+ * production they take one. So these limits are as small as their rows say only where the steps are quick or few.
+ */
+function floorsOf({ alpha, safetyMs, links, priests, rollChanges }: Plan): Partial<Record<string, number>> {
+  const all = [...priests, ...(rollChanges?.spares ?? [])]
+  const diskMs = Math.max(...all.map(({ disk }) => disk.syncMs + disk.slowProbability * disk.slowMs))
+  const apartMs = 2 * Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
+  const oneWayMs = apartMs + links.latencyMs + links.jitterMs + links.spikeProbability * links.spikeMs
+  // The peer reads, and the priest writes.
+  const fetchMs = 2 * (oneWayMs + diskMs)
+  const decrees = Math.max(safetyMs, rollChanges?.safetyMs ?? 0) * DECREES_PER_MS
+  const perStep = (total: number, stepMs: number) => Math.floor((total * stepMs) / CATCH_UP_MS)
+  return {
+    PAGE_DECREES: perStep(decrees + FILLS * alpha, fetchMs),
+    PAGE_BYTES: perStep(decrees, fetchMs) * DECREE_BYTES,
+    PIECE_BYTES_MAX: perStep(decrees, fetchMs) * DECREE_BYTES,
+    REBUILD_BYTES: perStep(decrees, diskMs) * DECREE_BYTES,
+    REPLAY_BYTES: perStep(decrees, diskMs) * DECREE_BYTES,
+  } satisfies Partial<Record<keyof typeof LIMITS, number>>
+}
+
 /** Adds the limits of the plan's seed. Runs that measure pauses or move megabytes keep those of production. */
 export function withDrawnLimits(plan: Plan): Plan {
   if ((plan.gray ?? plan.largeValues) !== null) return plan
@@ -178,10 +209,11 @@ export function withDrawnLimits(plan: Plan): Plan {
   const share = chance.pick(plan.drill ? DRILL_SHARES : SHARES)
   // Refused calls reach little else, so fewer of those limits are low.
   const refusingShare = plan.drill?.strikes.length === 0 ? 0 : share * chance.pick([0, 0.2, 0.6])
+  const floors = floorsOf(plan)
   const drawn = Object.entries<Row>(LIMITS).flatMap(([name, [small, middling, effect]]) => {
     const own = chance.split(name)
     if (!own.happens(effect === REFUSES ? refusingShare : share)) return []
-    return [[name, own.happens(SMALL_SHARE) ? small : middling]]
+    return [[name, Math.max(own.happens(SMALL_SHARE) ? small : middling, floors[name] ?? 0)]]
   })
   return { ...plan, drawnLimits: Object.fromEntries(drawn) }
 }
