@@ -31,3 +31,13 @@ test('a distant priest can fetch the olive-days of a new seat in a few seconds, 
   expect(pages.length).toBeGreaterThan(10)
   expect((alpha / Math.min(...pages)) * 2 * latencyMs).toBeLessThan(5_000)
 })
+
+test('on a narrow link, the olive-days of a new seat cause few comparisons of checksums', () => {
+  const alpha = 4_096
+  const intervals = Array.from({ length: 100 }, (_, seed) => drawPlan(seed)).flatMap(
+    (plan) =>
+      withDrawnLimits({ ...plan, alpha, links: { ...plan.links, bytesPerMs: 20 } }).drawnLimits?.COMPARE_EVERY ?? [],
+  )
+  expect(intervals.length).toBeGreaterThan(10)
+  expect(alpha / Math.min(...intervals)).toBeLessThan(100)
+})

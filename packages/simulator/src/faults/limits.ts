@@ -178,6 +178,8 @@ const DECREES_PER_MS = 0.1
 const DECREE_BYTES = 100
 /** How often a run may fill the α decrees in flight with olive-days, which each change of a seat does. */
 const FILLS = 4
+/** About what a priest sends to each peer for one comparison of checksums. */
+const COMPARISON_BYTES = 400
 
 /**
  * The least values of the limits on one step of catching up. Each step waits for the disk, and for the network if it
@@ -192,9 +194,12 @@ function floorsOf({ alpha, safetyMs, links, priests, rollChanges }: Plan): Parti
   // The peer reads, and the priest writes.
   const fetchMs = 2 * (oneWayMs + diskMs)
   const decrees = Math.max(safetyMs, rollChanges?.safetyMs ?? 0) * DECREES_PER_MS
+  const numbers = decrees + FILLS * alpha
   const perStep = (total: number, stepMs: number) => Math.floor((total * stepMs) / CATCH_UP_MS)
   return {
-    PAGE_DECREES: perStep(decrees + FILLS * alpha, fetchMs),
+    // On a narrow link, the checksums of thousands of olive-days would hold up all other messages for seconds.
+    COMPARE_EVERY: perStep(numbers, COMPARISON_BYTES / links.bytesPerMs),
+    PAGE_DECREES: perStep(numbers, fetchMs),
     PAGE_BYTES: perStep(decrees, fetchMs) * DECREE_BYTES,
     PIECE_BYTES_MAX: perStep(decrees, fetchMs) * DECREE_BYTES,
     REBUILD_BYTES: perStep(decrees, diskMs) * DECREE_BYTES,
