@@ -302,21 +302,22 @@ export class KeyValueModel {
 
   /** @param {Ledger} ledger */
   constructor({ decrees }) {
-    /** @type {Map<number, { acked: number, executed: Set<number> }>} */
+    /** @type {Map<number, { acked: number, executed: Set<number>, voided: Set<number> }>} */
     const sessions = new Map()
+    const newSession = () => ({ acked: 0, executed: new Set(), voided: new Set() })
     for (const { decree, value: envelope } of decrees) {
       if (envelope === null || envelope.body.op === 'inquire') continue
-      const { session, seq, acked, body } = envelope
-      if (body.op === 'session') sessions.set(body.id ?? decree, { acked: 0, executed: new Set() })
+      const { session, seq, acked, earlier = [], body } = envelope
+      if (body.op === 'session') sessions.set(body.id ?? decree, newSession())
       // Offered sessions have the ids below 2^52, and are opened by their first petition.
-      if (session !== null && session < 2 ** 52) sessions.getOrInsert(session, { acked: 0, executed: new Set() })
+      if (session !== null && session < 2 ** 52) sessions.getOrInsertComputed(session, newSession)
       const memory = sessions.get(session)
       if (memory === undefined) continue
       memory.acked = Math.max(memory.acked, acked)
-      if (seq <= memory.acked || memory.executed.has(seq)) {
-        this.repeats += 1
-        continue
-      }
+      for (const voided of body.seqs ?? []) memory.voided.add(voided)
+      const isPast = (one) => one <= memory.acked || memory.executed.has(one)
+      if (isPast(seq)) this.repeats += 1
+      if (isPast(seq) || memory.voided.has(seq) || !earlier.every(isPast)) continue
       memory.executed.add(seq)
       this.#execute(decree, body)
     }

@@ -7,9 +7,10 @@ import { programOf } from '../testing/processes/releases.js'
 
 /**
  * @typedef {{ decree: number, ballot: [number, string] | null, value: Envelope | null, passed: boolean }} LedgerLine
- * @typedef {{ session: number | null, seq: number | null, acked: number | null, body: Body }} Envelope
- * @typedef {{ op: string, key?: string, value?: string, to?: string, if?: string, ifVersion?: number, ifAbsent?: true
- *   }} Body
+ * @typedef {{ session: number | null, seq: number | null, acked: number | null, earlier?: number[], body: Body
+ *   }} Envelope
+ * @typedef {{ op: string, key?: string, value?: string, to?: string, if?: string, ifVersion?: number, ifAbsent?: true,
+ *   seqs?: number[] }} Body
  * @typedef {{ name: string, parliament: string, passedTo: number, keptFrom: number, decrees: LedgerLine[] }} Ledger
  *   `keptFrom`: its first decree; more than 1 if the priest has cut what came before
  */

@@ -86,6 +86,8 @@ export type DecreeJson =
       readonly owner?: string
       /** If `owner` is an account: the version of the secret that the sender used. */
       readonly stamp?: number
+      /** The seqs of the session's writes without which this one has no effect. */
+      readonly earlier?: readonly number[]
       readonly body: BodyJson
     }
   | Base64
@@ -100,7 +102,8 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
   const time = 'time' in envelope ? envelope.time : null
   const owned = 'owner' in envelope ? { owner: envelope.owner } : {}
   const stamped = 'stamp' in envelope ? { stamp: envelope.stamp } : {}
-  return { session, seq, acked, time, ...owned, ...stamped, body: bodyJson(envelope, law) }
+  const ordered = 'earlier' in envelope ? { earlier: envelope.earlier } : {}
+  return { session, seq, acked, time, ...owned, ...stamped, ...ordered, body: bodyJson(envelope, law) }
 }
 
 /** Returns {@link decreeJson} as a JSON string. Plain puts, the most frequent decrees, skip the JSON parser. */
@@ -108,11 +111,12 @@ export function decreeJsonString(decree: Uint8Array, law: string): string {
   return (law === KEY_VALUE ? plainPutJson(decree) : null) ?? JSON.stringify(decreeJson(decree, law))
 }
 
-/** Returns the JSON string of a put that needs no escapes and names no account. Returns null for any other decree. */
+/** Returns the JSON string of a put that needs no escapes, and names no account or earlier write; otherwise null. */
 export function plainPutJson(decree: Uint8Array): string | null {
   const envelope = decodeEnvelope(decree)
-  if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body)) return null
-  const { session, seq, acked, time, body } = envelope
+  if (envelope?.kind !== 'decree' || !isPlainPut(envelope.body)) return null
+  const { session, seq, acked, time, owner, earlier, body } = envelope
+  if (owner !== undefined || earlier !== undefined) return null
   return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${decodeUtf8(body)}}`
 }
 

@@ -140,3 +140,11 @@ test('the JSON text of a decree is the same with and without a parser', () => {
     for (const law of [KeyValueLaw.NAME, 'other'])
       expect(decreeJsonString(decree, law)).toBe(JSON.stringify(decreeJson(decree, law)))
 })
+
+test('a write shows the earlier ones without which it has no effect', () => {
+  const write = { kind: 'decree', session: 3, seq: 4, acked: 1, time: 9, body: putBody('k', 'v') } as const
+  const decree = encodeEnvelope({ ...write, earlier: [2, 3] })
+  expect(JSON.parse(json(decree))).toMatchObject({ seq: 4, earlier: [2, 3] })
+  expect(decreeJsonString(decree, KeyValueLaw.NAME)).toBe(json(decree))
+  expect(decreeJson(encodeEnvelope(write), KeyValueLaw.NAME)).not.toHaveProperty('earlier')
+})
