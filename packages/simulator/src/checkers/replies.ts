@@ -132,10 +132,11 @@ class SessionChecker {
     const { session } = write
     const id = idOf(write)
     if (outcome.kind === 'ended') this.ended.add(session)
+    // A write that must be sent again still says which earlier ones its client has given up.
+    if (['answered', 'acknowledged', 'early', 'paused', 'full'].includes(outcome.kind))
+      this.acked.set(session, Math.max(this.acked.get(session) ?? 0, write.acked))
     if (outcome.kind !== 'answered' && outcome.kind !== 'acknowledged') return null
     if (this.ended.has(session)) return `takes the write ${id}, although its session had ended`
-    const acked = Math.max(this.acked.get(session) ?? 0, write.acked)
-    this.acked.set(session, acked)
     if (isVoiding(write)) for (const each of voidedIn(write.body)) this.voided.add(idOf({ session, seq: each }))
     const [first, isGivenUp] = [this.applied.get(id), this.isGivenUp(write)]
     if (outcome.kind === 'acknowledged')
