@@ -1,8 +1,7 @@
-import { readFileSync, symlinkSync } from 'node:fs'
+import { cpSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
-import { build, stop } from 'esbuild'
-import { LAST, programOf } from '../testing/processes/releases.js'
+import { folderOf, LAST } from '../testing/processes/releases.js'
 import { Sandbox } from './packed/sandbox.ts'
 import { VirtualMachine } from './packed/virtual-machine.ts'
 
@@ -14,8 +13,8 @@ const HOST = 'a.example.org'
 const BACKUPS = '/var/lib/parliament-backups'
 const SETTINGS = '/etc/parliament/parliament.env'
 const INSTALLED = '/usr/local/lib/node_modules/paxon'
-/** A release with a lower feature level, so that the upgrade has one to hold. */
-const EARLIER = { ...LAST, program: '/opt/earlier.mjs' }
+/** The last release has a lower feature level, so the upgrade has one to hold. */
+const EARLIER = '/opt/earlier'
 
 function quote(path: string, pattern: RegExp): string[] {
   const found = readFileSync(join(__dirname, '..', path), 'utf8').match(pattern)
@@ -43,21 +42,6 @@ const until = (condition: string) => machine.run(`until ${condition}; do ((SECON
 const show = (property: string, unit = 'parliament') => `systemctl show ${unit} --value -p ${property}`
 const listBackups = `find ${BACKUPS} -maxdepth 1 -name '*.backup' -printf '%u %m\\n'`
 
-/** The archive of a release needs packages of this clone, so the machine gets a bundle of it. */
-async function installEarlier(): Promise<void> {
-  await build({
-    entryPoints: [programOf(EARLIER.release)],
-    outfile: join(machine.root, EARLIER.program),
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    ignoreAnnotations: true,
-    external: ['fs-native-extensions'],
-    banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url)" },
-  }).finally(stop)
-  symlinkSync(`${INSTALLED}/node_modules`, join(machine.root, 'opt/node_modules'))
-}
-
 beforeAll(async () => {
   await sandbox.pack()
   await machine.install(HOST)
@@ -68,7 +52,8 @@ beforeAll(async () => {
   // The machine reaches no registry, so this one line runs outside of it.
   const prefix = `npm_config_prefix=${join(machine.root, 'usr/local')}`
   await sandbox.run(sandbox.root, 'env', prefix, 'bash', '-c', npmInstall)
-  await installEarlier()
+  cpSync(folderOf(LAST.release), join(machine.root, EARLIER), { recursive: true })
+  symlinkSync(`${INSTALLED}/node_modules`, join(machine.root, EARLIER, 'node_modules'))
   await machine.boot()
 })
 
@@ -113,8 +98,8 @@ test('a stopped priest exits with 0 before systemd would kill it', async () => {
 test('an upgrade keeps the data, and parliament.env holds the feature level until its line is removed', async () => {
   const use = (program: string) => `ln -sf ${program} /usr/local/bin/parliament`
   const status = async () => JSON.parse(await parliament('status --json'))
-  const { level, program } = EARLIER
-  await machine.run('rm -r /var/lib/parliament', use(program), ...restart)
+  const { level } = LAST
+  await machine.run('rm -r /var/lib/parliament', use(`${EARLIER}/bin/paxon.js`), ...restart)
   await parliament('found')
   await parliament('put colour green')
 
