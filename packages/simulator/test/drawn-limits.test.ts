@@ -16,11 +16,12 @@ test("a plan's limits hold for whoever imports them, and those of production ret
 
 test('drills draw each limit small, middling and as in production', () => {
   const drawn = Array.from({ length: 300 }, (_, seed) => withDrawnLimits(planOfDrill(drawPlan(seed))).drawnLimits ?? {})
-  for (const [name, [small, middling]] of Object.entries(LIMITS))
-    expect([name, [...new Set(drawn.map((limits) => limits[name]))]]).toEqual([
-      name,
-      expect.arrayContaining([small, middling, undefined]),
-    ])
+  const raised = ['COMPARE_EVERY', 'PAGE_DECREES', 'PAGE_BYTES', 'PIECE_BYTES_MAX', 'REBUILD_BYTES', 'REPLAY_BYTES']
+  for (const [name, [small, middling]] of Object.entries(LIMITS)) {
+    const isRaised = (value) => raised.includes(name) && value > small && value !== middling
+    const values = new Set(drawn.map((limits) => limits[name]).filter((value) => !isRaised(value)))
+    expect([name, values]).toEqual([name, new Set([small, middling, undefined])])
+  }
 })
 
 test('a distant priest can fetch the olive-days of a new seat in a few seconds, however small the pages are drawn', () => {
