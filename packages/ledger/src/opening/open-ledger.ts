@@ -8,7 +8,6 @@ import {
   isDiskFullError,
   isFileError,
   readSkippingBadSectors,
-  removeIfThere,
 } from '../disk/disk.ts'
 import { applyBatch } from '../file/decree-index.ts'
 import { FileLedger } from '../file/file-ledger.ts'
@@ -23,10 +22,10 @@ import {
   writePage,
 } from '../file/next-page.ts'
 import { pageName } from '../file/page.ts'
+import { undoAgreement } from '../snapshots/file-snapshots.ts'
 import { snapshotFileOf } from '../snapshots/snapshot-file.ts'
 import { archiveOf } from './archives.ts'
 import { foldersIn, type Opening, readOpening } from './opening-cases.ts'
-import { snapshotName } from './opening-snapshots.ts'
 import { doubtedFolderName } from './read-pages.ts'
 import { removeFailedSyncNote } from './torn-write.ts'
 
@@ -149,9 +148,8 @@ class LedgerOpening {
     if (chosen === null) return this.makeFreshPage(opening)
     disk.syncFolder(this.snapshotsFolder, (error) => {
       if (error === null) return this.attempt(() => this.beginArchive(opening))
-      // Retrying the fsync would not make the snapshot's name durable, so remove the file. Nothing depends on it yet,
-      // and it can be received again.
-      if (goesOnFromSnapshot) removeIfThere(disk, `${this.snapshotsFolder}/${snapshotName(chosen)}`)
+      // Nothing depends on this snapshot yet, so the next start can do without it.
+      if (goesOnFromSnapshot) undoAgreement(disk, this.snapshotsFolder, chosen.number)
       this.fail(error)
     })
   }

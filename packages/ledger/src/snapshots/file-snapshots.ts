@@ -161,33 +161,19 @@ export class FileSnapshots implements SnapshotStore {
       }
       const info = this.list.find(number)
       if (info?.agreed !== false) return finished()
-      const end = (error: unknown): void => {
-        if (error !== null) this.undoAgree(number)
-        // The snapshot may have been removed during the fsync.
-        else if (this.list.find(number) === info) this.keep({ ...info, agreed: true })
-        // Release the queue only after updating `list`: the next operation may read the snapshot under its new name.
-        finished()
-      }
       try {
         disk.rename(this.path({ kind: 'saved', number }), this.path({ kind: 'agreed', number }))
-      } catch (error) {
-        return end(error)
+      } catch {
+        return finished()
       }
-      disk.syncFolder(folder, end)
+      disk.syncFolder(folder, (error) => {
+        // The snapshot may have been removed during the fsync.
+        if (error === null && this.list.find(number) === info) this.keep({ ...info, agreed: true })
+        if (error !== null && !this.isClosed && !undoAgreement(disk, folder, number)) this.list.delete(number)
+        // Release the queue only after updating `list`: the next operation may read the snapshot under its new name.
+        finished()
+      })
     })
-  }
-
-  /**
-   * After a failed fsync the new name may exist only in the OS cache, and no later fsync would make it durable. So the
-   * file gets its old name back until the next start. It is kept, since it may be the last copy from which a paused law
-   * can start.
-   */
-  private undoAgree(number: number): void {
-    try {
-      this.options.disk.rename(this.path({ kind: 'agreed', number }), this.path({ kind: 'saved', number }))
-    } catch {
-      this.remove(number)
-    }
   }
 
   remove(number: number, unreadable?: Error | null): void {
@@ -232,9 +218,11 @@ export class FileSnapshots implements SnapshotStore {
     const { number, agreed } = info
     this.run((finished) => {
       const end = (error: unknown): void => {
-        if (error !== null) this.remove(number)
-        else if (isWanted()) this.keep(info)
-        else this.removeFile({ kind: 'saved', number })
+        if (error !== null || !isWanted()) this.unpublish(info)
+        else {
+          if (agreed) this.removeFile({ kind: 'saved', number })
+          this.keep(info)
+        }
         finished()
         if (isWanted()) done(error === null ? null : asErrno(error))
       }
@@ -251,9 +239,15 @@ export class FileSnapshots implements SnapshotStore {
       } catch (error) {
         return end(error)
       }
-      if (agreed) this.removeFile({ kind: 'saved', number })
       disk.syncFolder(folder, end)
     })
+  }
+
+  /** Removes a new file that is of no use. It stays if it may have replaced a durable snapshot of the same name. */
+  private unpublish({ number, digest, agreed }: SnapshotInfo): void {
+    const before = this.list.find(number)
+    if (before?.agreed !== agreed) this.removeFile({ kind: agreed ? 'agreed' : 'saved', number })
+    else if (before.digest !== digest) this.list.delete(number)
   }
 
   private keep(info: SnapshotInfo): void {
@@ -305,6 +299,21 @@ export class FileSnapshots implements SnapshotStore {
 
   private pathOf(number: number): string {
     return this.path({ kind: this.list.find(number)?.agreed === true ? 'agreed' : 'saved', number })
+  }
+}
+
+/**
+ * Gives an agreed snapshot its name as a saved one, and returns whether that has worked. After a failed fsync of the
+ * folder, the agreed name may exist only in the OS cache, and no later fsync would make it durable. The file is not
+ * deleted, since it may be the last copy from which a paused law can start.
+ */
+export function undoAgreement(disk: Disk, folder: string, number: number): boolean {
+  const pathAs = (kind: 'agreed' | 'saved'): string => `${folder}/${snapshotFileName({ kind, number })}`
+  try {
+    disk.rename(pathAs('agreed'), pathAs('saved'))
+    return true
+  } catch {
+    return false
   }
 }
 
