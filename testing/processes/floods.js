@@ -1,3 +1,5 @@
+import { join } from 'node:path'
+
 /** @typedef {import('./cluster.js').Cluster} Cluster */
 
 /** The kinds of flooder.js. The writes come last, since they push the keys that others read out of the history. */
