@@ -122,3 +122,27 @@ test('a saved snapshot is not read under its old digest once another state has r
   machine.queue.run()
   expect(ledger.snapshots.all).toEqual([])
 })
+
+test('a snapshot that cannot get its old name back is no longer listed', () => {
+  const { machine, ledger } = saved()
+  machine.disk.failNextSync()
+  ledger.snapshots.agree(7)
+  failNextRename(machine)
+  machine.queue.run()
+  expect(ledger.snapshots.all).toEqual([])
+})
+
+test('a received copy replaces the saved snapshot', () => {
+  const { machine, ledger } = saved()
+  receiveAgreed(machine, ledger, 7)
+  expect(machine.disk.list(SNAPSHOTS)).toEqual(['7.snapshot'])
+})
+
+test('a received copy whose name is not durable does not stay beside the saved snapshot', () => {
+  const { machine, ledger } = saved()
+  const failSync = holdFolderSync(machine)
+  receiveAgreed(machine, ledger, 7)
+  failSync()
+  machine.queue.run()
+  expect(machine.disk.list(SNAPSHOTS)).toEqual(['7.saved'])
+})
