@@ -243,11 +243,11 @@ export class FileSnapshots implements SnapshotStore {
     })
   }
 
-  /** Removes a new file that is of no use. It stays if it may have replaced a durable snapshot of the same name. */
+  /** Gives up a new file, which may have replaced that of a listed snapshot. */
   private unpublish({ number, digest, agreed }: SnapshotInfo): void {
     const before = this.list.find(number)
-    if (before?.agreed !== agreed) this.removeFile({ kind: agreed ? 'agreed' : 'saved', number })
-    else if (before.digest !== digest) this.list.delete(number)
+    if (before?.agreed === agreed && before.digest !== digest) this.list.delete(number)
+    this.removeFile({ kind: agreed ? 'agreed' : 'saved', number })
   }
 
   private keep(info: SnapshotInfo): void {
@@ -268,10 +268,15 @@ export class FileSnapshots implements SnapshotStore {
     for (const { number } of this.list.superseded(this.options.history())) this.remove(number)
   }
 
-  /** Queues the removal of a file. If it fails, the next open removes the file. */
+  /**
+   * Queues the removal of a file. It stays if a listed snapshot has that name by then. If the removal fails, the next
+   * open removes the file.
+   */
   private removeFile(file: SnapshotFile): void {
     this.run((finished) => {
-      removeIfThere(this.options.disk, this.path(file))
+      const path = this.path(file)
+      const isListed = this.list.find(file.number) !== undefined && this.pathOf(file.number) === path
+      if (!isListed) removeIfThere(this.options.disk, path)
       finished()
     })
   }
@@ -305,7 +310,8 @@ export class FileSnapshots implements SnapshotStore {
 /**
  * Gives an agreed snapshot its name as a saved one, and returns whether that has worked. After a failed fsync of the
  * folder, the agreed name may exist only in the OS cache, and no later fsync would make it durable. The file is not
- * deleted, since it may be the last copy from which a paused law can start.
+ * deleted, since it may be the last copy from which a paused law can start. If it keeps the agreed name, a power loss
+ * can still take that name away. The next start then lacks the snapshot, as if it were damaged, and asks a peer.
  */
 export function undoAgreement(disk: Disk, folder: string, number: number): boolean {
   const pathAs = (kind: 'agreed' | 'saved'): string => `${folder}/${snapshotFileName({ kind, number })}`

@@ -146,3 +146,14 @@ test('a received copy whose name is not durable does not stay beside the saved s
   machine.queue.run()
   expect(machine.disk.list(SNAPSHOTS)).toEqual(['7.saved'])
 })
+
+test('a snapshot that is agreed while a received copy of it fails keeps its file', () => {
+  const { machine, ledger } = saved()
+  const failSync = holdFolderSync(machine)
+  receiveAgreed(machine, ledger, 7)
+  ledger.snapshots.agree(7)
+  failSync()
+  machine.queue.run()
+  expect(ledger.snapshots.all).toMatchObject([{ number: 7, agreed: true }])
+  expectKept(machine)
+})
