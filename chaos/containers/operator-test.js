@@ -1,6 +1,8 @@
 import { deepStrictEqual, doesNotMatch, match, rejects, strictEqual } from 'node:assert'
+import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { build } from 'esbuild'
 import { eventually } from '../../testing/eventually.js'
 import { docker, ROOT } from './docker.js'
 import { Machines } from './machines.js'
@@ -228,8 +230,18 @@ for (let round = 0; round < 5; round++)
 
 /** In a healthy parliament no dial fails, on the Node of the image. */
 async function testDials(container) {
-  const script = 'for _ in $(seq 8); do node --input-type=module -e "$0"; done'
-  const answers = (await docker('exec', '--workdir', '/app', container, 'sh', '-ec', script, DIALS)).split('\n')
+  // The image has the dependencies, but not the workspace's packages.
+  const { outputFiles } = await build({
+    stdin: { contents: DIALS, resolveDir: ROOT },
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    external: Object.keys(JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')).dependencies),
+    write: false,
+  })
+  const node = ['exec', '--interactive', '--workdir', '/app', container, 'node', '--input-type=module']
+  const dial = () => execFileSync('docker', node, { input: outputFiles[0].text, encoding: 'utf8' }).trim().split('\n')
+  const answers = Array.from({ length: 8 }, dial).flat()
   deepStrictEqual(
     answers.filter((answer) => answer !== 'welcome'),
     [],
