@@ -31,7 +31,6 @@ const USAGE = `npm run bench -- [SCENARIO... | all] [FLAGS]
 --messagebook         loads: compares puts with and without messagebooks
 --keep-books          loads: does not empty the messagebooks after each measurement
 --at-least PART       loads: fails if 64 or 256 puts in flight stay below this part of the baseline in every round
---asked               has no effect
 
 Without a scenario it runs loads, also under "up" (the side "product"). Then --against, --etcd (with a bare gRPC
 client), --messagebook and --at-least compare only puts, under "up" and without TLS unless you add --serve or --only.
@@ -42,7 +41,7 @@ const [TEXT, SWITCH] = /** @type {const} */ ([{ type: 'string' }, { type: 'boole
 const FLAGS = {
   ...{ against: TEXT, only: TEXT, cases: TEXT, loads: TEXT, etcd: TEXT, keep: TEXT },
   ...{ rounds: TEXT, seconds: TEXT, 'warm-up': TEXT, size: TEXT, parallel: TEXT, 'at-least': TEXT },
-  ...{ tiny: SWITCH, messagebook: SWITCH, 'keep-books': SWITCH, serve: SWITCH, asked: SWITCH, help: SWITCH },
+  ...{ tiny: SWITCH, messagebook: SWITCH, 'keep-books': SWITCH, serve: SWITCH, help: SWITCH },
 }
 
 const { values: flags, positionals } = await orUsage(() => parseArgs({ options: FLAGS, allowPositionals: true }))
