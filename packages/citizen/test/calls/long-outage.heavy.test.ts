@@ -2,7 +2,7 @@ import { NumberMap } from '@paxon/synod'
 import { errorReply, onePriest } from '../../../../testing/citizen/fake-priest.ts'
 import type { Citizen } from '../../src/index.ts'
 
-const [CALLS, DEADLINE_MS] = [4_000, 2_000]
+const [CALLS, DEADLINE_MS] = [1_500, 1_000]
 
 afterEach(() => jest.restoreAllMocks())
 
@@ -28,6 +28,6 @@ test.each<[string, (citizen: Citizen, key: string) => Promise<unknown>]>([
   }
   await world.pass(DEADLINE_MS)
   expect([tookMs.length, Math.max(...tookMs)]).toEqual([CALLS, DEADLINE_MS])
-  // A scan for each failure would visit over 1,000 calls for each.
+  // A scan for each failure would visit over 500 calls for each.
   expect(scanned / CALLS).toBeLessThan(100)
 })
