@@ -29,5 +29,5 @@ test.each<[string, (citizen: Citizen, key: string) => Promise<unknown>]>([
   await world.pass(DEADLINE_MS)
   expect([tookMs.length, Math.max(...tookMs)]).toEqual([CALLS, DEADLINE_MS])
   // A scan for each failure would visit over 500 calls for each.
-  expect(scanned / CALLS).toBeLessThan(100)
+  expect(scanned / CALLS).toBeLessThan(40)
 })

@@ -148,7 +148,8 @@ class LedgerOpening {
     if (chosen === null) return this.makeFreshPage(opening)
     disk.syncFolder(this.snapshotsFolder, (error) => {
       if (error === null) return this.attempt(() => this.beginArchive(opening))
-      // Nothing depends on this snapshot yet, so the next start can do without it.
+      // Retrying the fsync would not make the snapshot's name durable, so the next start must not go on from it.
+      // Nothing depends on it yet.
       if (goesOnFromSnapshot) undoAgreement(disk, this.snapshotsFolder, chosen.number)
       this.fail(error)
     })

@@ -308,10 +308,12 @@ export class FileSnapshots implements SnapshotStore {
 }
 
 /**
- * Gives an agreed snapshot its name as a saved one, and returns whether that has worked. After a failed fsync of the
- * folder, the agreed name may exist only in the OS cache, and no later fsync would make it durable. The file is not
- * deleted, since it may be the last copy from which a paused law can start. If it keeps the agreed name, a power loss
- * can still take that name away. The next start then lacks the snapshot, as if it were damaged, and asks a peer.
+ * Renames `N.snapshot` to `N.saved`, and returns whether the rename has worked. After a failed fsync of the folder, the
+ * name `N.snapshot` may exist only in the OS cache, and no later fsync would make it durable. The file is not deleted,
+ * since it may be the last copy from which a paused law can start.
+ *
+ * If the rename fails too, the next start trusts `N.snapshot`. After a power loss the priest may then lack its
+ * snapshot, and must get one from a peer.
  */
 export function undoAgreement(disk: Disk, folder: string, number: number): boolean {
   const pathAs = (kind: 'agreed' | 'saved'): string => `${folder}/${snapshotFileName({ kind, number })}`
