@@ -5,6 +5,7 @@ import { Island } from '../../../testing/priest/island.ts'
 import { RollIsland } from '../../../testing/priest/roll-island.ts'
 import { PeerProgress } from '../src/data-folder/peer-progress.ts'
 import { Member } from '../src/member.ts'
+import { KnownBatches } from '../src/peer-hello.ts'
 
 /**
  * One follower's folder is copied, and one more write passes. The other follower is killed, and misses the next write.
@@ -82,6 +83,30 @@ test.each(['a report', 'a handshake', 'its start', 'its replay'])(
     expect((await read()).value).toBe('paid')
   },
 )
+
+test('a follower repeats a report that was dropped during its handshake with the other', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  const writer = island.client('alpha')
+  const folder = 'island/beta'
+  const [copied, witness] = [island.host('beta'), island.host('gamma')]
+  await island.done(writer.put('order', 'new'))
+  await island.pass(1_500)
+  island.delayMs = (from, to) => (from === 'beta' && to === 'gamma' ? 700 : 0)
+  island.hub.reset('beta', 'gamma')
+  const hellos = jest.spyOn(KnownBatches.prototype, 'forHello')
+  await island.until(() => hellos.mock.calls.length > 0)
+  hellos.mockRestore()
+  await island.pass(100)
+  const copy = copied.disk.copyOf(folder)
+  await island.done(writer.put('order', 'open'))
+  await island.pass(5_000)
+  island.delayMs = () => 0
+  for (const name of island.names) island.host(name).kill()
+  copied.disk.putBack(folder, copy)
+  for (const host of [copied, witness]) void host.start()
+  await island.pass(2_000)
+  expect(copied.status).toMatchObject({ role: 'learner', incarnation: 2 })
+})
 
 test('a first handshake does not postpone a record that is due', () => {
   const peer = { name: 'beta', birth: '0000000000000002' } as never
