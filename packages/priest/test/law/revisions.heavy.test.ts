@@ -3,6 +3,7 @@ import { defineLaw, type State } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.ts'
 import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.ts'
 import { Bank } from '../../../../testing/law/bank.ts'
+import { Reads } from '../../src/requests/reads.ts'
 
 /** The rules of docs/internals/LAWS.md, "Revisions". */
 
@@ -44,6 +45,28 @@ describe('a revision', () => {
     await done(citizen.resumeLaw())
     expect(await balance()).toBe(10_000)
     expect(migrate.mock.calls.map(([, from]) => from)).toEqual([1, 1, 1])
+  })
+
+  test('is not called off by a president with the old law whose peers have just gone', async () => {
+    const { island, citizen, done, restart, ready, balance } = await setUp()
+    await done(citizen.pauseLaw())
+    restart(Cents, ['alpha', 'beta'])
+    restart(Bank, ['gamma'])
+    await ready()
+    await done(citizen.preside('gamma'))
+    // The peers go between the read with which a resume begins and its request for a decree.
+    island.delayMs = (from, to) => (from === 'citizen' && to === 'gamma' ? 20 : 0)
+    const read = jest.spyOn(Reads.prototype, 'confirmed')
+    const resuming = citizenOf(island, ['gamma']).resumeLaw({ deadlineMs: 3_000 })
+    await island.until(() => read.mock.calls.length > 0)
+    read.mockRestore()
+    for (const name of ['alpha', 'beta']) island.host(name).kill()
+    const refused = await failure(island, resuming)
+    expect(refused).toMatchObject({ outcome: 'none' })
+    restart(Cents)
+    await ready()
+    await done(citizen.resumeLaw())
+    expect(await balance()).toBe(10_000)
   })
 
   test.each([
