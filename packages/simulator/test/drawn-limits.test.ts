@@ -24,6 +24,13 @@ test('drills draw each limit small, middling and as in production', () => {
   }
 })
 
+test("a mirror's check outlasts its wait for the checks of others, however short the client's timeout is drawn", () => {
+  const drawn = Array.from({ length: 300 }, (_, seed) => withDrawnLimits(planOfDrill(drawPlan(seed))).drawnLimits ?? {})
+  const short = drawn.filter((limits) => 'FIRST_TIMEOUT_MS' in limits)
+  expect(short.length).toBeGreaterThan(10)
+  for (const { FIRST_TIMEOUT_MS, GATHERING_MS } of short) expect(2 * GATHERING_MS).toBeLessThan(FIRST_TIMEOUT_MS)
+})
+
 test('a distant priest can fetch the olive-days of a new seat in a few seconds, however small the pages are drawn', () => {
   const [alpha, latencyMs] = [4_096, 50]
   const pages = Array.from({ length: 100 }, (_, seed) => drawPlan(seed)).flatMap(

@@ -220,7 +220,10 @@ export function withDrawnLimits(plan: Plan): Plan {
     if (!own.happens(effect === REFUSES ? refusingShare : share)) return []
     return [[name, Math.max(own.happens(SMALL_SHARE) ? small : middling, floors[name] ?? 0)]]
   })
-  return { ...plan, drawnLimits: Object.fromEntries(drawn) }
+  const drawnLimits = Object.fromEntries(drawn)
+  // A priest holds a mirror's check back for up to twice `GATHERING_MS`, which must fit into the client's timeout.
+  if ('FIRST_TIMEOUT_MS' in drawnLimits) drawnLimits.GATHERING_MS ??= LIMITS.GATHERING_MS[1]
+  return { ...plan, drawnLimits }
 }
 
 /** Puts a plan's limits in force until the result is disposed of. */
