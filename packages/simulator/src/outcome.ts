@@ -13,6 +13,8 @@ export interface Outcome {
   /** What is wrong; null if nothing is. */
   readonly why: string | null
   readonly plan: Plan
+  /** The flag with which `parliament simulate` repeats only this run of the seed, if there is one. */
+  readonly flag?: '--programs' | '--drills' | undefined
   /** A hash of the run's behaviour, equal for runs that made the same decisions. */
   readonly trace: string
   readonly virtualMs: number
@@ -76,8 +78,8 @@ export class Verdict {
 }
 
 /** Returns the command that reruns a seed. */
-export const replayLine = (seed: number, plan?: Plan): string =>
-  `npx --no-install parliament simulate --seed ${seed}${plan?.drill ? ' --drills' : plan?.programs ? ' --programs' : ''} --verbose`
+export const replayLine = ({ seed, flag }: Pick<Outcome, 'seed' | 'flag'>): string =>
+  `npx --no-install parliament simulate --seed ${seed}${flag ? ` ${flag}` : ''} --verbose`
 
 /** Explains a failure: what is wrong, the plan, the end of the log, and the command that runs the seed again. */
 export function failureText(outcome: Outcome): string {
@@ -87,7 +89,7 @@ export function failureText(outcome: Outcome): string {
     `plan: ${JSON.stringify(plan)}`,
     'the end of the log:',
     ...lastLines,
-    `to run it again: ${replayLine(seed, plan)}`,
+    `to run it again: ${replayLine(outcome)}`,
   ].join('\n')
 }
 
@@ -135,7 +137,7 @@ export class Tally {
     return {
       event: 'simulated',
       seeds: this.runs,
-      failed: this.failed.map(({ seed, ending, plan }) => ({ seed, ending, replay: replayLine(seed, plan) })),
+      failed: this.failed.map(({ seed, ending, flag }) => ({ seed, ending, replay: replayLine({ seed, flag }) })),
       decrees: this.decrees,
       rollChanges: this.rollChanges,
       answered: this.answered,
@@ -164,7 +166,7 @@ export const outcomeJson = ({
   seed,
   ending,
   why,
-  plan,
+  flag,
   trace,
   virtualMs,
   actions,
@@ -186,7 +188,7 @@ export const outcomeJson = ({
   faults,
   reached,
   recoveryMs,
-  ...(ending === 'clean' ? {} : { replay: replayLine(seed, plan) }),
+  ...(ending === 'clean' ? {} : { replay: replayLine({ seed, flag }) }),
 })
 
 /** The result of one run as one line. */

@@ -49,13 +49,14 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
 }
 
 /** Runs a seed's machines and faults with careless client programs, even if {@link simulate} would skip that run. */
-export const simulatePrograms = (options: RunOptions): Promise<Outcome> =>
-  outcomeOf(programsRun, options, planOfPrograms)
+export async function simulatePrograms(options: RunOptions): Promise<Outcome> {
+  return { ...(await outcomeOf(programsRun, options, planOfPrograms)), flag: '--programs' }
+}
 
 /** Runs a seed's drill: a short run with programs, whose faults are aimed at requests, leases and retries. */
-export function simulateDrill(options: RunOptions): Promise<Outcome> {
+export async function simulateDrill(options: RunOptions): Promise<Outcome> {
   const runs = { programs: programsRun, accounts: accountsRun, restore: restoreRun, deploys: deploysRun, roll: mainRun }
-  return outcomeOf(runs[drillKindOf(options.seed)], options, planOfDrill)
+  return { ...(await outcomeOf(runs[drillKindOf(options.seed)], options, planOfDrill)), flag: '--drills' }
 }
 
 /** What `parliament simulate` can run for a seed, by its flag. */

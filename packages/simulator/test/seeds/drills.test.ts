@@ -48,5 +48,5 @@ test('drills are clean, and make each call with each option that is listed as si
 test('a seed gives the same drill again, and its replay line says that it is one', async () => {
   const [first, second] = [await simulateDrill({ seed: 1 }), await simulateDrill({ seed: 1 })]
   expect(second.trace).toBe(first.trace)
-  expect(replayLine(1, first.plan)).toBe('npx --no-install parliament simulate --seed 1 --drills --verbose')
+  expect(replayLine(first)).toBe('npx --no-install parliament simulate --seed 1 --drills --verbose')
 })
