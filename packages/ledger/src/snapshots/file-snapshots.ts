@@ -237,7 +237,8 @@ export class FileSnapshots implements SnapshotStore {
       try {
         disk.rename(this.path(file), this.path({ kind: agreed ? 'agreed' : 'saved', number }))
       } catch (error) {
-        return end(error)
+        finished()
+        return done(asErrno(error))
       }
       disk.syncFolder(folder, end)
     })

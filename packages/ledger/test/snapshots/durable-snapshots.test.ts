@@ -157,3 +157,12 @@ test('a snapshot that is agreed while a received copy of it fails keeps its file
   expect(ledger.snapshots.all).toMatchObject([{ number: 7, agreed: true }])
   expectKept(machine)
 })
+
+test('a saved snapshot is kept if another of its number cannot be renamed', () => {
+  const { machine, ledger } = saved()
+  const rename = failNextRename(machine)
+  expect(finishSnapshot(machine, ledger.snapshots.write(7), lawAt(8))).toBeNull()
+  expect(rename).toHaveBeenCalledTimes(1)
+  expect(machine.disk.list(SNAPSHOTS)).toContain('7.saved')
+  expectKept(machine)
+})
