@@ -31,10 +31,14 @@ test("a mirror's check outlasts its wait for the checks of others, however short
   for (const { FIRST_TIMEOUT_MS, GATHERING_MS } of short) expect(2 * GATHERING_MS).toBeLessThan(FIRST_TIMEOUT_MS)
 })
 
-test('a distant priest can fetch the olive-days of a new seat in a few seconds, however small the pages are drawn', () => {
+test.each([
+  ['its god', { alpha: 4_096 }],
+  ['a rival god', { alpha: 3, rival: { names: [], alpha: 4_096 } }],
+])('with the α of %s, a distant priest fetches the olive-days of a new seat in a few seconds', (_, founding) => {
   const [alpha, latencyMs] = [4_096, 50]
   const pages = Array.from({ length: 100 }, (_, seed) => drawPlan(seed)).flatMap(
-    (plan) => withDrawnLimits({ ...plan, alpha, links: { ...plan.links, latencyMs } }).drawnLimits?.PAGE_DECREES ?? [],
+    (plan) =>
+      withDrawnLimits({ ...plan, ...founding, links: { ...plan.links, latencyMs } }).drawnLimits?.PAGE_DECREES ?? [],
   )
   expect(pages.length).toBeGreaterThan(10)
   expect((alpha / Math.min(...pages)) * 2 * latencyMs).toBeLessThan(5_000)

@@ -186,7 +186,7 @@ const COMPARISON_BYTES = 400
  * asks a peer. With two decrees in a page, the olive-days of one new seat would take up to 2,048 round trips, and in
  * production they take one. So these limits are as small as their rows say only where the steps are quick or few.
  */
-function floorsOf({ alpha, safetyMs, links, priests, rollChanges }: Plan): Partial<Record<string, number>> {
+function floorsOf({ alpha, rival, safetyMs, links, priests, rollChanges }: Plan): Partial<Record<string, number>> {
   const all = [...priests, ...(rollChanges?.spares ?? [])]
   const diskMs = Math.max(...all.map(({ disk }) => disk.syncMs + disk.slowProbability * disk.slowMs))
   const apartMs = 2 * Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
@@ -194,7 +194,8 @@ function floorsOf({ alpha, safetyMs, links, priests, rollChanges }: Plan): Parti
   // The peer reads, and the priest writes.
   const fetchMs = 2 * (oneWayMs + diskMs)
   const decrees = Math.max(safetyMs, rollChanges?.safetyMs ?? 0) * DECREES_PER_MS
-  const numbers = decrees + FILLS * alpha
+  // Either god may found the parliament, each with its own α.
+  const numbers = decrees + FILLS * Math.max(alpha, rival?.alpha ?? 0)
   const perStep = (total: number, stepMs: number) => Math.floor((total * stepMs) / CATCH_UP_MS)
   return {
     // On a narrow link, the checksums of thousands of olive-days would hold up all other messages for seconds.
