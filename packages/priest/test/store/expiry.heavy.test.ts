@@ -1,8 +1,10 @@
 import { Citizen } from '@paxon/citizen'
-import { decodeEnvelope, encodeEnvelope, LawExecutor } from '@paxon/law'
+import { decodeEnvelope, encodeEnvelope, LawExecutor, setLimits } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
+import { citizenOf } from '../../../../testing/citizen/citizen.ts'
 import type { Host } from '../../../../testing/priest/host.ts'
 import { Island } from '../../../../testing/priest/island.ts'
+import { TestGod } from '../../../../testing/priest/test-god.ts'
 import { ParliamentTime } from '../../src/law/parliament-time.ts'
 import { Sweeper } from '../../src/store/key-expiry-sweeper.ts'
 
@@ -119,6 +121,21 @@ test.each([
   await answer(citizen.increment('without a TTL'))
   expect(proposed).toHaveBeenCalledTimes(count)
   expect((await answer(citizen.get('k'))).ttlMs).toBeCloseTo(ttlMs - ms, -2)
+})
+
+test('writes pass between the sweeps if only one decree may be in progress, and each outlasts their interval', async () => {
+  using _limits = { [Symbol.dispose]: setLimits({ SWEEP_IDLE_MS: 100, SWEEP_IDLE_MS_MAX: 100 }) }
+  island = new Island('alpha', 'beta', 'gamma')
+  new TestGod(island, island.names, null, 1)
+  for (const name of island.names) void island.host(name).start()
+  await island.until(() => island.names.every((name) => island.host(name).status.president !== null))
+  island.delayMs = (from, to) => ([from, to].includes('citizen') ? 0 : 70)
+  const writer = citizenOf(island, [island.president.name])
+  await answer(writer.put('k', 'v', { ttlMs: 60_000 }))
+  await island.pass(500)
+  await answer(writer.put('stays', ''))
+  expect(keys()).toBe(2)
+  writer.close()
 })
 
 describe('a short TTL that is written during a long interval', () => {
