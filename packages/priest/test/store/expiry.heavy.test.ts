@@ -138,6 +138,39 @@ test('writes pass between the sweeps if only one decree may be in progress, and 
   writer.close()
 })
 
+describe('if only one decree may be in progress', () => {
+  beforeEach(async () => {
+    citizen.close()
+    island = new Island('alpha', 'beta', 'gamma')
+    new TestGod(island, island.names, null, 1)
+    for (const name of island.names) void island.host(name).start()
+    await island.until(() => island.names.every((name) => island.host(name).status.president !== null))
+    citizen = citizenOf(island, [island.president.name])
+  })
+
+  test('a key that is due soon after a sweep still ends within 200 ms', async () => {
+    const sentAt = island.clock.now()
+    await answer(citizen.put('k', 'v', { ttlMs: 300 }))
+    expect(await emptied(sentAt)).toBeLessThan(500)
+  })
+
+  test('there is still a sweep each second', async () => {
+    await answer(citizen.put('k', 'v', { ttlMs: 60_000 }))
+    const proposed = jest.spyOn(Sweeper.prototype, 'proposed')
+    await island.pass(3_500)
+    expect(proposed).toHaveBeenCalledTimes(3)
+  })
+
+  test('a write passes while keys keep falling due', async () => {
+    const then = Array.from({ length: 120 }, (_, i) => ({ put: `${i}`, value: '', ttlMs: 500 + 50 * i }))
+    await answer(citizen.transact({ then }))
+    island.delayMs = (from, to) => ([from, to].includes('citizen') ? 0 : 35)
+    await island.pass(1_000)
+    await answer(citizen.put('stays', '', { deadlineMs: 4_000 }))
+    expect(keys()).toBeGreaterThan(60)
+  })
+})
+
 describe('a short TTL that is written during a long interval', () => {
   async function livedMs(meanwhile: () => unknown): Promise<number> {
     const sentAt = island.clock.now()
