@@ -356,12 +356,10 @@ gamma's clock ticks
   gamma sends after its sync to alpha delta epsilon: NextBallot 1:gamma, after 3
 beta receives from gamma: Beat 3 of 1:gamma; passed up to 3
   beta sends to gamma: BeatAnswer 3 of 1:gamma, holds up to 3
-  beta sends to alpha delta epsilon: BeatAnswer 0 of 1:gamma, holds up to 3
   beta carries out 3 olive-day
 gamma receives from beta: BeatAnswer 3 of 1:gamma, holds up to 3
 delta receives from gamma: Beat 3 of 1:gamma; passed up to 3
   delta sends to gamma: BeatAnswer 3 of 1:gamma, holds up to 2
-  delta sends to alpha beta epsilon: BeatAnswer 0 of 1:gamma, holds up to 2
   delta sends to gamma: PageWanted after 2
 gamma receives from delta: BeatAnswer 3 of 1:gamma, holds up to 2
 `)
