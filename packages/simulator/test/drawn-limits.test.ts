@@ -53,3 +53,10 @@ test('on a narrow link, the olive-days of a new seat cause few comparisons of ch
   expect(intervals.length).toBeGreaterThan(10)
   expect(alpha / Math.min(...intervals)).toBeLessThan(100)
 })
+
+test("where a run bounds the pauses of a slow disk, a ledger's page holds several large values", () => {
+  const plans = Array.from({ length: 1_500 }, (_, seed) => drawPlan(seed))
+  const slow = plans.filter(({ gray }) => gray?.slowSyncMs > 0 && gray.valueBytes > 0)
+  expect(slow.length).toBeGreaterThan(5)
+  for (const { pageBytes, gray } of slow) expect(pageBytes).toBeGreaterThanOrEqual(8 * gray.valueBytes)
+})

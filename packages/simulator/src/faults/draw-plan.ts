@@ -526,19 +526,22 @@ const FULL_DISK: LastingFault = 'out of disk space'
 const FULL_DISK_PURPOSE = 'out of room'
 const OTHER_LASTING_FAULTS = LASTING_FAULTS.filter((fault) => fault !== FULL_DISK)
 
-function drawGray({ priests, rival }: Plan, chance: Chance): Partial<Plan> {
+function drawGray({ pageBytes, priests, rival }: Plan, chance: Chance): Partial<Plan> {
   if (!chance.happens(GRAY_SHARE) || priests.length === 1 || rival !== null) return {}
-  return {
-    gray: {
-      faults: Array.from({ length: chance.pick([0, 1, 1, 2]) }, () => chance.pick(LASTING_FAULTS)),
-      strikesPresident: chance.happens(0.6),
-      slowSyncMs: chance.happens(0.4) ? chance.between(100, 500) : 0,
-      bytesPerMs: chance.happens(0.6) ? chance.logBetween(...NARROW_BYTES_PER_MS) : 100_000,
-      valueBytes: chance.happens(0.5) ? Math.floor(chance.logBetween(...VALUE_BYTES)) : 0,
-      valueAfterMs: chance.logBetween(1, 3_000),
-    },
+  const gray = {
+    faults: Array.from({ length: chance.pick([0, 1, 1, 2]) }, () => chance.pick(LASTING_FAULTS)),
+    strikesPresident: chance.happens(0.6),
+    slowSyncMs: chance.happens(0.4) ? chance.between(100, 500) : 0,
+    bytesPerMs: chance.happens(0.6) ? chance.logBetween(...NARROW_BYTES_PER_MS) : 100_000,
+    valueBytes: chance.happens(0.5) ? Math.floor(chance.logBetween(...VALUE_BYTES)) : 0,
+    valueAfterMs: chance.logBetween(1, 3_000),
   }
+  // Each batch with a value that fills a page would begin a new one, which takes three more syncs. So on a slow disk a
+  // page holds as many values as in production.
+  return gray.slowSyncMs > 0 ? { gray, pageBytes: Math.max(pageBytes, pageFor(gray.valueBytes)) } : { gray }
 }
+
+const pageFor = (valueBytes: number): number => 8 * 4_096 * Math.ceil(valueBytes / 4_096)
 
 /**
  * Sometimes gives one priest much longer timeouts, to provoke stale reads while it is deposed. Not with gray failures,
