@@ -190,9 +190,8 @@ function ofStorage({ status, health, counts, member, date }: MetricsFacts): Metr
 
 /** How long the rendered metrics are cached at least, in ms. Scrapes are unauthenticated, so a flood must be cheap. */
 const SAME_TEXT_MS = 100
-/** A page that is slow to render, as with thousands of teams, is cached for this many times as long as that took. */
-const SAME_TEXT_RENDERINGS = 20
-const SAME_TEXT_MS_MAX = 5_000
+/** A large page, as with thousands of teams, is cached for 1 ms for each this many lines. */
+const SAME_TEXT_LINES_PER_MS = 20
 
 /** Returns the handler for `GET /metrics`. */
 export function metricsPage(clock: Clock, text: () => Promise<string>): () => Promise<HttpAnswer> {
@@ -201,11 +200,12 @@ export function metricsPage(clock: Clock, text: () => Promise<string>): () => Pr
   const render = async () => {
     const begunAt = clock.now()
     endsAt = Number.POSITIVE_INFINITY
+    let page = ''
     try {
-      return await text()
+      page = await text()
+      return page
     } finally {
-      const costMs = SAME_TEXT_RENDERINGS * (clock.now() - begunAt)
-      endsAt = begunAt + Math.min(SAME_TEXT_MS_MAX, Math.max(SAME_TEXT_MS, costMs))
+      endsAt = begunAt + Math.max(SAME_TEXT_MS, page.split('\n').length / SAME_TEXT_LINES_PER_MS)
     }
   }
   return async () => {

@@ -259,3 +259,22 @@ test('a flood of requests makes the text ten times a second at most', async () =
   }
   expect(made).toBe(10)
 })
+
+test.each([
+  ['a small page that was slow to make', 1_500, 100],
+  ['a page of 4,096 teams', 41_000, 2_050],
+])('%s, with %i lines, is reused for %i ms', async (_, lines, ms) => {
+  const clock = new ManualClock()
+  const make = jest.fn(async () => {
+    clock.advance(30)
+    return Array.from({ length: lines }, () => 'x').join('\n')
+  })
+  const page = metricsPage(clock, make)
+  await page()
+  clock.advance(ms - 31)
+  await page()
+  expect(make).toHaveBeenCalledTimes(1)
+  clock.advance(1)
+  await page()
+  expect(make).toHaveBeenCalledTimes(2)
+})
