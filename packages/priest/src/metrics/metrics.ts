@@ -190,7 +190,7 @@ function ofStorage({ status, health, counts, member, date }: MetricsFacts): Metr
 
 /** How long the rendered metrics are cached at least, in ms. Scrapes are unauthenticated, so a flood must be cheap. */
 const SAME_TEXT_MS = 100
-/** A large page, as with thousands of teams, is cached for 1 ms for each this many lines. */
+/** A large page, as with thousands of teams, is cached longer: its number of lines divided by this, in ms. */
 const SAME_TEXT_LINES_PER_MS = 20
 
 /** Returns the handler for `GET /metrics`. */
