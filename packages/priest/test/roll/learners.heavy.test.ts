@@ -117,3 +117,17 @@ test.each([
     expect(citizen.closed).toEqual({ code: CLOSE.VERSION, reason: expect.stringContaining(`upgrade the ${older}`) })
   },
 )
+
+test('a newcomer learns of its seat from a learner, if the old roll has gone before it could say so', async () => {
+  const island = await RollIsland.of(['alpha'])
+  await island.start(['beta', 'gamma'])
+  const hasEnrolled = (name: string) => island.core(name).roll[0]?.name === 'gamma'
+  await island.done(island.client('alpha').put('colour', 'blue'))
+  island.lose((from, to) => from === 'alpha' && to === 'gamma' && island.core('alpha').latestRoll[0]?.name === 'gamma')
+  watched(island.client('alpha').changeRoll({ add: ['gamma'], remove: ['alpha'] }))
+  await island.until(() => hasEnrolled('beta'))
+  island.host('alpha').kill()
+  expect(island.core('gamma').state).toBe('learner')
+  await island.until(() => island.core('gamma').presides)
+  expect((await island.done(island.client('gamma').get('colour'))).value).toBe('blue')
+})

@@ -77,16 +77,14 @@ export class Election {
   /**
    * Starts a pre-vote after an election timeout without a president. Once a majority hears none either, waits for
    * better-ranked candidates and then tries a ballot.
-   * @param isRemoved a removed priest never tries a ballot, but still sends pre-votes. They reveal how many decrees it
-   * has, so its replacements fetch the one that puts them on the roll.
-   * @param mayStand false if this priest must leave the office to another, and so only sends pre-votes too
+   * A priest that may not stand, or is not on the roll, sends pre-votes all the same. They and their answers reveal how
+   * many decrees each priest has, and a newcomer may lack the one that puts it on the roll.
    */
-  askOrStand(isRemoved: boolean, mayStand: boolean): void {
+  askOrStand(mayStand: boolean): void {
     const { now, timing, rolls, me, canServeCitizens, isLastResort } = this.context
     const roll = rolls.current
     if (
       this.president.ballot !== null ||
-      !(roll.has(me) || isRemoved) ||
       this.presidentWatch.awaitedBallot() !== null ||
       now - this.presidentWatch.waitingSince < timing.electionMs * (1 + this.chance / 4)
     ) {
@@ -96,7 +94,7 @@ export class Election {
     if (this.asking === null && this.presidentWatch.findsPromiseInVain()) this.context.electionTime.ballotFailed(now)
     this.asking ??= { lastAskedAt: Number.NEGATIVE_INFINITY, majoritySince: null }
     if (now - this.asking.lastAskedAt >= timing.beatMs) this.ask(this.asking)
-    if (isRemoved || !mayStand) return
+    if (!mayStand || !roll.has(me)) return
     let withoutPresident = roll.seatOf(me)
     let gone = withoutPresident
     for (const seat of roll.seats) {

@@ -49,7 +49,7 @@ export class Participation {
   }
 
   /** Returns whether the startup wait for peers is over. Once true, it stays true. */
-  private enter(): boolean {
+  enter(): boolean {
     if (this.hasEntered) return true
     const { rolls, me, now, timing } = this.context
     const roll = rolls.current
