@@ -8,6 +8,8 @@ import { isWithin, type Keys } from './replay.ts'
 import { lockStatus, POOLS } from './sharing.ts'
 import { CELLS, drawCell, ORDERS } from './writing.ts'
 
+const LOADING_MS_MAX = 20_000
+
 /**
  * Starts the job that keeps a mirror (a live local copy of keys). The copy must always equal the true state after the
  * decree that it reports, and must catch up in the end.
@@ -15,9 +17,14 @@ import { CELLS, drawCell, ORDERS } from './writing.ts'
 export function mirror(program: Program, chance: Chance): Goal {
   const keys = { prefix: chance.happens(0.25) ? CELLS : ORDERS }
   let latest: Mirror | null = null
+  let { deadlineMs } = program.plan
   const follow = async (call: Call) => {
-    const map = program.citizen.mirror(keys, program.limits(chance))
+    const map = program.citizen.mirror(keys, { deadlineMs, ...program.limits(chance) })
     latest = map
+    // Follow the error's advice: with small drawn pages, a few hundred keys take seconds to load.
+    map.ready.catch(({ code }) => {
+      if (code === 'NO_MAJORITY') deadlineMs = Math.min(2 * deadlineMs, LOADING_MS_MAX)
+    })
     const byChanges = new Map<string, string>()
     let before = 0
     map.onChange((changes) => {

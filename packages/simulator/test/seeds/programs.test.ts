@@ -216,3 +216,23 @@ describe('a planted bug is found:', () => {
     )
   })
 })
+
+test('a program whose mirror needs many small pages gives it a longer deadline', async () => {
+  const changePlan = (drawn: Plan): Plan => {
+    const plan = only({ freezeEveryMs: null })(drawn)
+    const [writer, reader] = plan.programs.services
+    const services = [
+      { ...writer, jobs: ['write'], flaws: { ...CAREFUL, 'writes too much': 1 }, deadlineMs: 10_000, lifeMs: 1e9 },
+      { ...reader, jobs: ['mirror'], deadlineMs: 500, lifeMs: 500, awayMs: 10 },
+    ]
+    const links = { ...plan.links, latencyMs: 40, jitterMs: 1 }
+    return { ...plan, links, programs: { ...plan.programs, services }, drawnLimits: { LIST_ENTRIES_MAX: 2 } }
+  }
+  let hasFailedToLoad = false
+  const onLine = (line: string) => {
+    hasFailedToLoad ||= line.includes('give a large state a longer')
+  }
+  for (let seed = 1; seed <= 25 && !hasFailedToLoad; seed++)
+    expect((await simulatePrograms({ seed, changePlan, onLine })).why).toBeNull()
+  expect(hasFailedToLoad).toBe(true)
+})
