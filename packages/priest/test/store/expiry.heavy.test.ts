@@ -248,6 +248,27 @@ test('a new president goes on with the time that a key has left, and adds none f
   expect(island.clock.now() - electedAt).toBeLessThan(2_200)
 })
 
+test('a president that was once deposed with a sweep under way adds no time for the outage', async () => {
+  const { president } = island
+  const others = island.names.filter((name) => name !== president.name).map((name) => island.host(name))
+  const writer = citizenOf(island, [president.name])
+  await answer(writer.put('stays', ''))
+  for (const host of others) host.freeze()
+  await expect(answer(writer.put('lost', '', { ttlMs: 60_000, deadlineMs: 300 }))).rejects.toThrow()
+  writer.close()
+  await island.until(() => !presides(president))
+  president.freeze()
+  await island.pass(5_000)
+  for (const host of others) host.thaw()
+  await island.until(() => others.some(presides))
+  president.thaw()
+  await island.pass(500)
+  await answer(citizen.preside(president.name))
+  const now = jest.spyOn(ParliamentTime.prototype, 'now')
+  await answer(citizen.put('k', 'v'))
+  expect(now.mock.results.at(-1)?.value).toBeLessThan(2_500)
+})
+
 const presides = ({ name, status }: Host) => status.president === name
 
 test('keys that are due at once are swept without a pause', async () => {
