@@ -184,13 +184,20 @@ export const PLANTED_BUGS = [
     name: 'removed-president-stays',
     edit: [`${SYNOD}/election/office.ts`, 'if (this.handOverIfRemoved(inHand)) return', ''],
   },
-  // A pre-vote does not tell its receiver that it lacks decrees, so a readmitted priest never fetches its seat.
+  // Pre-votes tell a learner nothing of the decrees that it lacks, so a readmitted priest never fetches its seat.
   {
     name: 'ask-tells-no-decrees',
     edit: [
       `${SYNOD}/election/election.ts`,
       'this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)\n    this.presidentWatch.suspect(from.name)',
       'this.presidentWatch.suspect(from.name)',
+    ],
+    also: [
+      [
+        `${SYNOD}/election/election.ts`,
+        'this.president.ballot !== null ||',
+        '!roll.has(me) || this.president.ballot !== null ||',
+      ],
     ],
   },
 ]

@@ -106,7 +106,8 @@ export class ObstacleLog {
     // How long it takes to hear from a majority. With 5 priests, that is this priest and 2 peers, so it is the
     // second-shortest round trip.
     const roundTripMs = roundTrips[majority - 2] ?? 0
-    if (roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
+    const isOnRoll = this.core.roll.some(({ name }) => name === this.core.me.name)
+    if (isOnRoll && roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
     // Find peers that hear a president whom we do not hear. Ignore a peer that names itself: if it really presided, its
     // heartbeats would reach us, just as its answer did.
     const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)

@@ -131,3 +131,15 @@ test('a newcomer learns of its seat from a learner, if the old roll has gone bef
   await island.until(() => island.core('gamma').presides)
   expect((await island.done(island.client('gamma').get('colour'))).value).toBe('blue')
 })
+
+test('a distant learner does not blame its distance for an election that fails among near priests', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  await island.start(['delta'])
+  island.delayMs = (from, to) => ([from, to].includes('delta') ? 200 : 0)
+  await island.pass(1_000)
+  expect(island.host('delta').status.president).toBe('alpha')
+  island.lose((from, to) => from !== 'delta' && to !== 'delta')
+  await island.pass(7_000)
+  const lines = logged(island.host('delta'), 'cannot take part')
+  expect(lines).toMatchObject([{ why: 'no president' }])
+})

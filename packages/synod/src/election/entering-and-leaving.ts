@@ -48,8 +48,13 @@ export class Participation {
     return !this.context.isStalled && this.mayVote()
   }
 
+  /** Whether this priest may send pre-votes. They invite others to fetch its decrees, so its ledger must be sound. */
+  mayAsk(): boolean {
+    return !this.context.isStalled && this.enter() && !this.seat.isInDoubt
+  }
+
   /** Returns whether the startup wait for peers is over. Once true, it stays true. */
-  enter(): boolean {
+  private enter(): boolean {
     if (this.hasEntered) return true
     const { rolls, me, now, timing } = this.context
     const roll = rolls.current

@@ -57,6 +57,10 @@ export class OwnSeat {
     return this.context.rolls.knows(this.context.me.name) ? (this.lostReason ?? NOT_ON_ROLL) : NAME_HAS_NO_SEAT
   }
 
+  get isInDoubt(): boolean {
+    return this.doubted !== null
+  }
+
   /** Whether this ledger is not on the roll and may be added to it. */
   get isWanted(): boolean {
     return this.learnerReason !== null && this.doubted === null && !this.hadSeat && !this.hasLostSeat

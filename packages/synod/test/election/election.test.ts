@@ -175,6 +175,22 @@ alpha's clock ticks
     expect(chamber.presidents()).toEqual([])
   })
 
+  test('a priest whose disk is stalled sends no pre-vote until it has recovered', () => {
+    const chamber = new CoreParliament({ silent: true })
+    chamber.wait(chamber.timing.electionMs)
+    chamber.tick('beta', { stalledMs: 300 })
+    expect(chamber.letters('beta', null, 'Ask')).toEqual([])
+    chamber.tick('beta')
+    expect(chamber.letters('beta', null, 'Ask')).toHaveLength(2)
+  })
+
+  test('a pre-vote tells its receiver of decrees that it lacks', () => {
+    const chamber = new CoreParliament({ silent: true })
+    chamber.forge('alpha', 'beta', { type: 'Ask', round: 1, heldTo: 3 })
+    chamber.deliver('alpha', 'beta', 'Ask')
+    expect(chamber.core('beta').knownTo).toBe(3)
+  })
+
   test('a priest whose disk is stalled keeps a president in office, also one whose own disk is', () => {
     const chamber = new CoreParliament({ silent: true })
     chamber.install('alpha', ['beta'])

@@ -80,6 +80,7 @@ gamma comes back: lastTried -, nextBal -, holds up to 0
 300 ms go by
 gamma receives from beta: Ask 1, holds up to 0
   gamma sends to beta: AskAnswer 1, a learner, hears nobody, holds up to 0
+  gamma sends to alpha beta: Ask 1, holds up to 0
 gamma receives from beta: Beat 1 of 9:beta; passed up to 0
   gamma sends to beta: SeatWanted, holds up to 0
 `)

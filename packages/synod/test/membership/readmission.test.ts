@@ -95,6 +95,21 @@ gamma syncs
     chamber.watcher.checkConditions()
   })
 
+  test('it asks for a president, but does not stand before its vote counts', () => {
+    const chamber = new CoreParliament({ alpha: 3, bounds: { pageBytes: 1 }, silent: true })
+    afterALoss(chamber)
+    beat(chamber, 'alpha', ...OTHERS)
+    chamber.settle('alpha')
+    sayAgainOneByOne(chamber)
+    chamber.vote('alpha', 'beta')
+    beat(chamber, 'alpha', ...OTHERS)
+    catchUp(chamber, 'gamma', 'alpha')
+    chamber.crash('alpha')
+    chamber.restart('alpha')
+    expect(() => chamber.elect('gamma', ['alpha', 'beta'])).toThrow('gamma does not stand')
+    expect(chamber.core('gamma').state).toBe('readmitted')
+  })
+
   test('once its vote counts again, another priest may stop', () => {
     const chamber = new CoreParliament({ alpha: 3 })
     afterALoss(chamber)
@@ -148,7 +163,7 @@ describe('a priest with an empty ledger under an old name', () => {
       chamber.tick('gamma')
     }
     const types = new Set(chamber.letters('gamma', null).map(({ message }) => message.type))
-    expect([...types].filter((type) => type !== 'PageWanted' && type !== 'SeatWanted')).toEqual([])
+    expect([...types].filter((type) => !['PageWanted', 'SeatWanted', 'Ask'].includes(type))).toEqual([])
     expect([chamber.core('gamma').nextBal, chamber.core('gamma').lastTried]).toEqual([null, null])
     expect(chamber.ledger('gamma')).toEqual([])
   })
