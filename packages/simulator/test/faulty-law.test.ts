@@ -12,7 +12,7 @@ import { checkRepeats } from '../src/checkers/repeats.ts'
 import { drawPlan } from '../src/faults/draw-plan.ts'
 import { Verdict } from '../src/outcome.ts'
 import { Site } from '../src/runs/site.ts'
-import { pass } from '../src/runs/waits.ts'
+import { decreePasses, pass, RunFailed, until } from '../src/runs/waits.ts'
 import { FaultyLaw } from '../src/world/faulty-law.ts'
 import { History, type Reply } from '../src/world/history.ts'
 
@@ -93,4 +93,39 @@ test('a priest that is killed before the slow read of its rebuild can read in it
   alpha.disk.readLater(`${alpha.folder}/${alpha.disk.list(alpha.folder)[0]}`, 0, 1, done)
   await pass(world, 2_000)
   expect(done).toHaveBeenCalled()
+})
+
+describe('after all priests were killed just when a wrong law had answered', () => {
+  async function killedSite() {
+    const site = new Site({ ...drawPlan(1), lawError: { priest: 'alpha', from: 1 } }, { seed: 1 })
+    const { world, hosts, god } = site
+    for (const process of [god, ...hosts]) process.start()
+    await until(site, () => hosts.every(({ status }) => status?.president != null), 10_000, 'no president')
+    site.citizen({ name: 'first', at: ['alpha'], learn: false }).put('k0', 1_000)
+    await until(site, () => world.faultyLaw.hasWrongState, 1_000, 'no wrong answer')
+    for (const host of hosts) host.kill()
+    for (const host of hosts) host.start()
+    const isHalted = ({ status }) => status?.ownLaw?.halted?.includes('last-answers')
+    await until(site, () => hosts.every(isHalted), 5_000, 'the laws did not halt')
+    return site
+  }
+
+  test('any wait lets the operator give up the wrong answers', async () => {
+    const site = await killedSite()
+    await decreePasses(site)
+    expect(site.history.calls.at(-1).ended.how.kind).toBe('answered')
+  })
+
+  test('a wait still fails if that does not help', async () => {
+    const site = await killedSite()
+    await expect(until(site, () => false, 1_000, 'nothing happened')).rejects.toThrow(RunFailed)
+  })
+
+  test('a wait gets no more time once the answers have been given up', async () => {
+    const site = await killedSite()
+    await decreePasses(site)
+    const { scheduler } = site.world
+    const late = scheduler.now + 1_500
+    await expect(until(site, () => scheduler.now >= late, 1_000, 'too late')).rejects.toThrow(RunFailed)
+  })
 })

@@ -1,5 +1,6 @@
 import { stretch } from '@paxon/wire'
 import type { PriestHost, World } from '../world/hosts.ts'
+import { giveUpWrongAnswers } from '../world/wrong-answers.ts'
 import type { Site } from './site.ts'
 
 /** The virtual time allowed after the faults for each test write to pass, and then for the ledgers to become equal. */
@@ -40,11 +41,15 @@ export async function awaited<T>(world: World, promise: Promise<T>): Promise<T> 
   throw new Error('no action is left that could settle the promise')
 }
 
-/** Runs until `condition` holds. On timeout, fails the run with "no progress" and the message `otherwise`. */
+/**
+ * Runs until `condition` holds. On timeout, fails the run with "no progress" and the message `otherwise`. Any phase
+ * may kill the priest of a wrong law, so the time starts once more if the operator has to give up its answers.
+ */
 export async function until(site: Site, condition: () => boolean, usualMs: number, otherwise: string): Promise<void> {
   const withinMs = boundOf(site.world, usualMs)
   if (await pass(site.world, withinMs, condition)) return
   const states = site.hosts.map(({ name, status }) => (status === null ? `${name} is down` : JSON.stringify(status)))
+  if ((await giveUpWrongAnswers(site.world, site.hosts)) && (await pass(site.world, withinMs, condition))) return
   site.world.verdict.noProgress(`${otherwise} within ${withinMs} ms of virtual time: ${states.join('; ')}`)
   throw new RunFailed()
 }
@@ -67,17 +72,19 @@ export function concluded(
 export function decreePasses(site: Site, otherwise = 'no decree passed'): Promise<void> {
   const { world, history, lastCitizen } = site
   const { scheduler } = world
-  const end = scheduler.now + boundOf(world, PROGRESS_MS)
+  const withinMs = boundOf(world, PROGRESS_MS)
+  const end = scheduler.now + withinMs
   const put = () => {
     const index = history.calls.length
-    lastCitizen.put('k0', end - scheduler.now)
+    // `until` may wait a second time.
+    lastCitizen.put('k0', scheduler.now < end ? end - scheduler.now : withinMs)
     return { index, beganMs: scheduler.now }
   }
   let last = put()
   const isAnswered = () => {
     const ended = history.calls[last.index]?.ended
     if (ended?.how.kind === 'answered') return true
-    if (ended != null && scheduler.now >= last.beganMs + CHECK_MS && scheduler.now < end) last = put()
+    if (ended != null && scheduler.now >= last.beganMs + CHECK_MS) last = put()
     return false
   }
   return until(site, isAnswered, PROGRESS_MS, otherwise)
