@@ -116,16 +116,36 @@ describe('after all priests were killed just when a wrong law had answered', () 
     expect(site.history.calls.at(-1).ended.how.kind).toBe('answered')
   })
 
-  test('a wait still fails if that does not help', async () => {
+  test('a wait then fails if it takes longer than its usual time', async () => {
     const site = await killedSite()
-    await expect(until(site, () => false, 1_000, 'nothing happened')).rejects.toThrow(RunFailed)
+    const { scheduler, faultyLaw } = site.world
+    let givenUpAt = null
+    const isLate = () => {
+      if (faultyLaw.isGivenUp) givenUpAt ??= scheduler.now
+      return givenUpAt !== null && scheduler.now >= givenUpAt + 1_500
+    }
+    await expect(until(site, isLate, 1_000, 'too late')).rejects.toThrow(RunFailed)
+    expect(givenUpAt).not.toBeNull()
   })
 
-  test('a wait gets no more time once the answers have been given up', async () => {
+  test('a wait gets no more time if the priests have not halted', async () => {
     const site = await killedSite()
     await decreePasses(site)
-    const { scheduler } = site.world
+    const { scheduler, faultyLaw } = site.world
+    faultyLaw.isGivenUp = false
     const late = scheduler.now + 1_500
     await expect(until(site, () => scheduler.now >= late, 1_000, 'too late')).rejects.toThrow(RunFailed)
   })
+
+  test('a wait fails if the answers halt the priests although they have been given up', async () => {
+    const site = await killedSite()
+    site.world.faultyLaw.isGivenUp = true
+    await expect(decreePasses(site)).rejects.toThrow(RunFailed)
+  })
+})
+
+test('a wait gets no more time without wrong answers', async () => {
+  const site = new Site({ ...drawPlan(1), lawError: null }, { seed: 1 })
+  site.god.start()
+  await expect(until(site, () => site.world.scheduler.now >= 1_500, 1_000, 'too late')).rejects.toThrow(RunFailed)
 })

@@ -31,6 +31,8 @@ export class FaultyLaw {
   isNoticed = false
   /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
   hasEndedUnnoticed = false
+  /** Whether the operator has given up the wrong answers. They must not halt a priest after that. */
+  isGivenUp = false
   readonly plan: LawErrorPlan
   private readonly calls: readonly Call[]
   private readonly log: (text: string) => void
