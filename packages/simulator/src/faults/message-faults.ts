@@ -18,6 +18,7 @@ export class Messengers {
   private readonly plan: MessengersPlan
   private readonly chance: Chance
   private isReliable = false
+  private late = 0
 
   constructor(scheduler: Pick<Scheduler, 'after'>, plan: MessengersPlan, chance: Chance) {
     this.scheduler = scheduler
@@ -25,7 +26,12 @@ export class Messengers {
     this.chance = chance
   }
 
-  /** After this call each frame arrives exactly once and in order. */
+  /** Whether a delayed frame has yet to arrive. It may renew the lease of a client that is gone. */
+  get areLate(): boolean {
+    return this.late > 0
+  }
+
+  /** Each frame that is sent after this call arrives exactly once and in order. */
   becomeReliable(): void {
     this.isReliable = true
   }
@@ -41,6 +47,10 @@ export class Messengers {
   }
 
   private deliverLate<T>(frame: T, deliver: (frame: T) => void): void {
-    this.scheduler.after(this.chance.waitMs(this.plan.delayMs), () => deliver(frame))
+    this.late += 1
+    this.scheduler.after(this.chance.waitMs(this.plan.delayMs), () => {
+      this.late -= 1
+      deliver(frame)
+    })
   }
 }

@@ -178,6 +178,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     for (const watcher of this.watchers.values()) watcher.close()
     await this.wait(0)
     await this.until(withinMs, async () => this.openCall(true))
+    while (world.messengers.areLate) await this.wait(LOOK_MS)
     // Each new president restarts the lease timers, so wait again if the president has changed.
     const presidents = () => this.hosts.map(({ status }) => JSON.stringify(status?.ballot)).join()
     for (let before = ''; before !== presidents(); await this.outlast(leaseMs)) before = presidents()

@@ -132,7 +132,10 @@ async function recovers(site: Site): Promise<void> {
   // The holders have stopped renewing their leases. Wait several TTLs, since a pending call may still create a lease,
   // and a clock may be slow.
   const ttls = plan.leases?.holders.map(({ ttlMs }) => ttlMs) ?? []
-  if (ttls.length > 0) await pass(world, 3 * Math.max(...ttls) + stretch(LEASES_END_MS, plan.patient?.roundTripMs))
+  if (ttls.length > 0) {
+    while (world.messengers.areLate) await pass(world, CHECK_MS)
+    await pass(world, 3 * Math.max(...ttls) + stretch(LEASES_END_MS, plan.patient?.roundTripMs))
+  }
   const { last } = world.monitor.agreement
   const haveSeenAll = () => site.watchers.every(({ decree }) => decree >= last)
   await until(site, haveSeenAll, WATCHERS_MS, 'some watchers were not told of all decrees')
