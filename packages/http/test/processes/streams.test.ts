@@ -147,13 +147,19 @@ test('a priest that leaves ends its streams, and takes those who wait for a lock
 
 test('a stream that waits does not keep its last event in memory', async () => {
   island = await HttpIsland.start()
-  const [streams, bytes] = [40, 500_000]
+  const [streams, bytes] = [8, 500_000]
   await island.call('put', { key: 'k', value: 'v'.repeat(bytes) })
-  const before = memoryInUse().heapUsed
-  for (let i = 0; i < streams; i++) {
-    const raw = await island.raw(head('GET /v1/watch?key=k'))
-    await raw.gets('"more"')
-    raw.received = ''
+  // The median counts, since other memory that is freed during one round would hide that round's events.
+  const growths: number[] = []
+  for (let round = 0, before = memoryInUse().heapUsed; round < 5; round++) {
+    for (let i = 0; i < streams; i++) {
+      const raw = await island.raw(head('GET /v1/watch?key=k'))
+      await raw.gets('"more"')
+      raw.received = ''
+    }
+    const { heapUsed } = memoryInUse()
+    growths.push(heapUsed - before)
+    before = heapUsed
   }
-  expect(memoryInUse().heapUsed - before).toBeLessThan((streams * bytes) / 2)
+  expect(growths.toSorted((a, b) => a - b)[2]).toBeLessThan((streams * bytes) / 2)
 })
