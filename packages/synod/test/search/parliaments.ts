@@ -49,6 +49,8 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
     // A law that lags matters most when it has to tell the core of a new roll.
     hasSlowLaws: chance.happens(hasRollChanges ? 0.5 : 0.25),
     hasLongIterations: chance.happens(0.25),
+    // The kind decides, since runs with pre-votes have more situations, and would crowd out those without.
+    hasMuteNewcomers: hasRollChanges && !hasLedgerFaults,
     hasStepChecks,
   }
 }

@@ -15,6 +15,7 @@ const SETUP: Setup = {
   lastResorts: 0,
   hasSlowLaws: false,
   hasLongIterations: false,
+  hasMuteNewcomers: false,
   hasStepChecks: true,
 }
 const [ALPHA, BETA, GAMMA] = [0, 1, 2]

@@ -18,6 +18,7 @@ const TICK_MS = 40
  */
 export function checkProgress(world: World, absent: Priest | null): void {
   world.tell?.(`the faults end${absent === null ? '' : `, but ${absent.name} stays absent`}`)
+  world.isCalm = true
   new Calm(world, absent).run()
   world.watcher.checkConditions()
 }

@@ -33,6 +33,11 @@ export interface Setup {
    * loop.
    */
   readonly hasLongIterations: boolean
+  /**
+   * Whether the pre-votes of newcomers are lost until the faults end. They are repeated at every beat, so they would
+   * use up many steps, and few runs would get through several changes of the roll.
+   */
+  readonly hasMuteNewcomers: boolean
   /** Whether the core checks its own invariants after each step. */
   readonly hasStepChecks: boolean
 }

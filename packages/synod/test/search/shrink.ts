@@ -6,6 +6,7 @@ const SIMPLER_SETUPS: readonly Partial<Setup>[] = [
   { thresholds: {} },
   { hasSlowLaws: false },
   { hasLongIterations: false },
+  { hasMuteNewcomers: false },
   { lastResorts: 0 },
   { firstLevel: 1, latestLevel: 1 },
   { pageDecrees: 100 },

@@ -44,6 +44,8 @@ export class World implements Surroundings {
   onStep: ((priest: Priest, event: Event) => (effects: Effects) => void) | null = null
   /** The priest that has last reached a turning point (see `isTurningPoint`). The adversary resets it. */
   stirred: Priest | null = null
+  /** Whether the faults have ended. */
+  isCalm = false
   /** The notable things that have happened, to show that the search gets there. */
   readonly cases = new Set<string>()
   private readonly links: readonly Link[]
@@ -94,6 +96,8 @@ export class World implements Surroundings {
     if (this.oldCopies.has(me.birth) && speaksAsVoter(message.type))
       throw new Error(`OLD COPY: ${me.name} sends ${message.type}, although its ledger may have forgotten a promise`)
     if (message.type !== 'Read' && message.type !== 'Snapshot') this.watcher.said(me, message)
+    const isMute = this.setup.hasMuteNewcomers && !this.isCalm
+    if (message.type === 'Ask' && isMute && from.core.learnerReason !== null && !from.core.isRemoved) return
     this.link(from, this.priest(ISLAND_NAMES.indexOf(to))).letters.push({ from: me, serial: ++this.letters, message })
   }
 
