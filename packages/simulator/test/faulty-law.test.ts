@@ -42,6 +42,15 @@ test('only the wrong value that the law held as of that decree is excused', () =
     expect(faulty.mayHaveAnswered(read({ ...CORRUPTED, ...other }))).toBe(false)
 })
 
+test('the wrong state ends when its priest starts over without a restart, and stays on record', () => {
+  const { faulty } = corruptedLaw()
+  const law = new KeyValueLaw()
+  faulty.plantIn(law)
+  law.apply(putBody('k0', 'aa'), 2)
+  expect(faulty.storedAt(2)).toEqual({ number: 2, value: 'Xa', version: 2 })
+  expect(faulty).toMatchObject({ hasWrongState: false, hasEndedUnnoticed: true })
+})
+
 test('a call that begins after the priest has noticed is not excused', () => {
   const { faulty, read } = corruptedLaw()
   const before = read(CORRUPTED)

@@ -40,6 +40,7 @@ export class FaultyLaw {
   /** Whether only the noticing priest has sent a frame, by the frame's checksum. */
   private readonly frames = new Map<number, boolean>()
   private hasErred = false
+  private appliedTo = 0
   /** The decree from which the law has the right value again; null before that. */
   private overwrittenAt: number | null = null
   /** How many calls had begun when the wrong state ended; null before that. */
@@ -56,6 +57,9 @@ export class FaultyLaw {
   plantIn(law: Law): void {
     const apply = law.apply.bind(law)
     law.apply = (decree, number, ...rest) => {
+      // A priest that takes a new ledger applies the decrees again, in the same process.
+      if (number <= this.appliedTo) this.stateEnded()
+      this.appliedTo = number
       const corrupted = this.hasErred || number < this.plan.from ? null : this.corrupted(decree, number)
       const answer = apply(corrupted ?? decree, number, ...rest)
       if (this.key !== null && this.callsAtEnd === null) this.record(law, decree, number)
