@@ -29,7 +29,7 @@ export class FaultyLaw {
   key: string | null = null
   /** Whether the priest has noticed a fault, and has begun to rebuild its law. */
   isNoticed = false
-  /** Whether the priest was killed with its wrong state, before a comparison had shown the fault. */
+  /** Whether a kill or a new ledger has ended the wrong state before a comparison had shown the fault. */
   hasEndedUnnoticed = false
   /** Whether the operator has given up the wrong answers. They must not halt a priest after that. */
   isGivenUp = false

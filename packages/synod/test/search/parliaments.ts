@@ -49,7 +49,7 @@ export function drawSetup(kind: Kind, chance: Chance, hasStepChecks: boolean): S
     // A law that lags matters most when it has to tell the core of a new roll.
     hasSlowLaws: chance.happens(hasRollChanges ? 0.5 : 0.25),
     hasLongIterations: chance.happens(0.25),
-    // The kind decides, since runs with pre-votes have more situations, and would crowd out those without.
+    // A whole kind is mute, so that these runs have rare situations of their own to go on from.
     hasMuteNewcomers: hasRollChanges && !hasLedgerFaults,
     hasStepChecks,
   }
